@@ -1,6 +1,9 @@
 export const settingsCopyName = 'settings.json';
 export const setPositionsName = 'sets.json';
+export const setChangesName = 'uncommitted-sets';
 export const stampName = 'last-sync';
+export const tenureName = 'tenure.json';
+export const savedFlowsName = 'saved-flows';
 export const drainMarkerName = 'drained';
 export const abortMarkerName = 'trial-aborted';
 export const joinMarkerName = 'joining';
@@ -14,14 +17,27 @@ export const stateNames: readonly string[] = [
   'peers.json',
   settingsCopyName,
   setPositionsName,
+  setChangesName,
   stampName,
+  tenureName,
+  savedFlowsName,
   drainMarkerName,
   joinMarkerName,
   abortMarkerName,
 ];
 
-/** A data directory that has none of these counts as empty. The stamp only describes the log, and scripts for earlier releases leave it behind. */
-export const memberStateNames: readonly string[] = stateNames.filter((name) => name !== stampName);
+/** These only add to the log, and scripts for earlier releases leave them behind. The restore of a backup removes them. */
+export const sideFileNames: readonly string[] = [
+  stampName,
+  setChangesName,
+  tenureName,
+  savedFlowsName,
+];
+
+/** A data directory that has none of these counts as empty. */
+export const memberStateNames: readonly string[] = stateNames.filter(
+  (name) => !sideFileNames.includes(name),
+);
 
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */
 export const tokenRecordsName = 'tokens.json';

@@ -8,7 +8,7 @@ import {
   unpackArchive,
 } from 'raft-ts';
 import type { DaemonConfig } from '../config/options.ts';
-import { memberStateNames, stampName } from '../config/state-names.ts';
+import { memberStateNames, sideFileNames } from '../config/state-names.ts';
 import { segmentLogOptions, snapshotOptions } from '../part-options.ts';
 import { OfflineError } from './errors.ts';
 import { allVoters, onlyThis } from './voters.ts';
@@ -42,7 +42,7 @@ export async function restore(
   const members = alone ? onlyThis(config) : allVoters(config);
   await assertEmpty(config.node.dataDir);
   // The backup is older than the last sync, so a boot must not take its flows for recent ones.
-  await rm(join(config.node.dataDir, stampName), { force: true });
+  for (const name of sideFileNames) await rm(join(config.node.dataDir, name), { force: true });
   const snapshot = await place(config, file);
   const snapshots = new FileSnapshotStore(snapshotOptions(config));
   const recovery = await recoverCluster({ directory, clusterId, members }, { snapshots });

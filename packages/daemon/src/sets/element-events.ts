@@ -19,5 +19,6 @@ export function takeElements(
     if (isOwn) merge.onEcho(key, isAdded ? element : null);
     else if (!isAdded) merge.lose(key, nowMs, element);
     else merge.see(key, element, nowMs, successors.has(key) ? Source.declared : Source.runTime);
+    if (!isOwn) merge.changes.touched?.set(key, true);
   }
 }

@@ -1,6 +1,8 @@
+import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type {
   PeerDocuments,
+  Problem,
   Replicator,
   SetStatus,
   SetVerification,
@@ -8,10 +10,13 @@ import type {
   Witness,
 } from '@raftwall/replicator';
 import type { SetBatch, SetTable } from '@raftwall/replicator/sets';
+import { OutdatedSets } from '../health/sets/outdated-sets.ts';
 import { SetHealth } from '../health/sets/set-health.ts';
 import type { SetReport } from '../health/sets/set-report.ts';
+import type { Logger } from '../runtime/logger.ts';
 import { coalesced } from '../runtime/pacing.ts';
 import { ClusterClock, offsetByWallClock } from './cluster-clock.ts';
+import { PeerDisks, type TableAt } from './peer-disks.ts';
 import type { SetThreadOptions } from './set-messages.ts';
 import { SetThread } from './set-thread.ts';
 
@@ -19,6 +24,7 @@ export interface ReplicatedSetsDependencies {
   readonly member: Replicator | Witness;
   readonly log: SharedLog;
   readonly documents: PeerDocuments;
+  readonly logger: Logger;
 }
 
 const topic = 'sets-verify';
@@ -26,25 +32,33 @@ const verifyMs = 10_000;
 const retryMs = 100;
 const sourcesFeatureLevel = 4;
 const restartMs = 5_000;
-/** A node that has no quorum by then fills the sets from its own disk. */
+/** A node that has no quorum by then fills the sets from the newest disk that it can reach. */
 const quorumWaitMs = 1_000;
 /** After so many batches that the thread has not taken, it gets the whole table instead. */
 const backlogMax = 1_000;
 
 /** Connects the sets' thread with the log. The thread runs only while there are sets. */
 export class ReplicatedSets {
-  readonly health = new SetHealth();
+  readonly outdated = new OutdatedSets();
   names: readonly string[] = [];
   /** Call it twice a second. */
   readonly poll: () => Promise<void> = coalesced(() => this.#poll());
   readonly #options: SetThreadOptions;
   readonly #dependencies: ReplicatedSetsDependencies;
   readonly #clock: ClusterClock;
+  readonly #health = new SetHealth();
+  readonly #disks: PeerDisks;
+  /** The last run has left changes that the log may lack. */
+  readonly #hadUncommitted: boolean;
   #thread: SetThread | null = null;
   /** The table of which the thread has a copy. A snapshot replaces the node's. */
   #shared: SetTable | null = null;
   /** The thread got its copy before the node had caught up. */
   #isStored = false;
+  /** Another member's table, which the thread has until the node has caught up. */
+  #borrowed: TableAt | null = null;
+  /** The thread may lack changes that were made before the daemon started. */
+  #isStarting = true;
   readonly #startedAtMs = performance.now();
   #restartAtMs = 0;
   #isStopped = false;
@@ -53,7 +67,16 @@ export class ReplicatedSets {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#clock = new ClusterClock(dependencies.documents);
+    this.#hadUncommitted = existsSync(options.changesFile);
+    this.#disks = new PeerDisks(dependencies.documents, {
+      applied: () => this.#applied,
+      hasUncommitted: () => existsSync(options.changesFile),
+    });
     dependencies.log.serve(topic, () => this.#verifyOwn());
+  }
+
+  get problems(): readonly Problem[] {
+    return [...this.#health.problems, ...this.outdated.problems(this.#options.node)];
   }
 
   get status(): readonly SetStatus[] {
@@ -61,15 +84,18 @@ export class ReplicatedSets {
       name,
       elements,
       pollMs,
-      error: this.health.errors.get(name) ?? null,
+      error: this.#health.errors.get(name) ?? null,
     }));
   }
 
-  /** Whether the log has elements for a set of this kernel that are not written yet. */
+  /** Whether the log or a disk has elements for a set of this kernel that are not written yet. */
   get isRestoring(): boolean {
+    if (this.#isStored && (this.#hasQuorum || this.#thread?.backlog)) return true;
+    if (this.#awaitsPeers) return true;
     return this.#reports.some(({ name, type, isLoading, hasBacklog }) => {
       const stored = this.#table.typeOn(this.#options.node, name);
-      return (isLoading || hasBacklog) && stored !== '' && (type === '' || type === stored);
+      const isLogged = stored !== '' && (type === '' || type === stored);
+      return (isLoading || hasBacklog) && (isLogged || this.#hadUncommitted);
     });
   }
 
@@ -94,14 +120,14 @@ export class ReplicatedSets {
 
   lack(isReady: boolean): string | null {
     if (this.names.length === 0) return null;
-    if (isReady) return this.health.lack(true);
-    const isBehind = this.#lacksTable || (this.#thread?.backlog ?? 0) > 2;
+    if (isReady) return this.#health.lack(true);
+    const isBehind = this.#lacksTable || this.#awaitsPeers || (this.#thread?.backlog ?? 0) > 2;
     const loading = this.#reports.find(
       ({ isLoading, fault }) => isLoading || (isBehind && fault === null),
     );
     if (loading) return `the set ${loading.name} is being loaded`;
     this.#assess();
-    return this.health.lack(false);
+    return this.#health.lack(false);
   }
 
   async verify(members: readonly string[]): Promise<readonly SetVerification[]> {
@@ -113,10 +139,10 @@ export class ReplicatedSets {
     return asked.flatMap((node) => answers.get(node) ?? unanswered(node, 'all sets'));
   }
 
-  /** Brings the changes since the last poll into the log. */
+  /** Reads the changes since the last poll. With a quorum, it brings them into the log. */
   async settle(): Promise<void> {
-    if (this.#dependencies.member.parts.consensus.status().quorum)
-      await this.#thread?.verify(2_500);
+    this.#thread?.setQuorum(this.#hasQuorum);
+    await this.#thread?.verify(2_500);
   }
 
   async stop(): Promise<void> {
@@ -126,6 +152,32 @@ export class ReplicatedSets {
 
   get #table(): SetTable {
     return this.#dependencies.member.dependencies.state.sets;
+  }
+
+  get #applied(): TableAt {
+    return { table: this.#table, index: this.#dependencies.member.appliedIndex };
+  }
+
+  get #hasQuorum(): boolean {
+    return this.#dependencies.member.parts.consensus.status().quorum;
+  }
+
+  get #connectedPeers(): readonly string[] {
+    const { members } = this.#dependencies.member.parts.consensus.status();
+    return members.flatMap(({ id, connected }) =>
+      connected && id !== this.#options.node ? id : [],
+    );
+  }
+
+  get #awaitsPeers(): boolean {
+    return this.#isStarting && this.#disks.isCommitAwaited;
+  }
+
+  /** Without keepalived, traffic may arrive as soon as the node is up. */
+  get #mayForward(): boolean {
+    const { member } = this.#dependencies;
+    const hasVrrp = 'vrrpMode' in member.options && member.options.vrrpMode !== null;
+    return hasVrrp ? member.groups.some(({ activity }) => activity.mastering) : !this.isRestoring;
   }
 
   get #lacksTable(): boolean {
@@ -151,7 +203,7 @@ export class ReplicatedSets {
   #assess(): void {
     const { options, dependencies } = this.#dependencies.member;
     const active = dependencies.state.group(options.groups[0]!.name).node;
-    this.health.update(this.#reports, {
+    this.#health.update(this.#reports, {
       node: options.node,
       active,
       table: this.#table,
@@ -171,44 +223,54 @@ export class ReplicatedSets {
     const thread = this.#thread ?? this.#startThread();
     const { member, log } = this.#dependencies;
     if (!log.isAgreed) return;
-    this.#shareStored(thread);
+    thread.setQuorum(this.#hasQuorum);
+    if (this.#isStarting) await this.#followStart(thread);
+    await this.#shareStored(thread);
     if (!member.isCaughtUp) return;
     if (member.dependencies.state.featureLevel >= sourcesFeatureLevel) thread.allowSources();
-    const peers = member.parts.consensus
-      .status()
-      .members.flatMap(({ id, connected }) => (connected && id !== node ? id : []));
-    const isChanged = await this.#clock.synchronize(peers, this.#table);
+    const isChanged = await this.#clock.synchronize(this.#connectedPeers, this.#table);
     const { offsetMs } = this.#clock;
-    const lacksTable = this.#lacksTable && thread.backlog === 0 && member.isCaughtUp;
+    const lacksTable =
+      this.#lacksTable &&
+      thread.backlog === 0 &&
+      member.isCaughtUp &&
+      member.appliedIndex >= (this.#borrowed?.index ?? 0);
     if (offsetMs === null || !(isChanged || lacksTable)) return;
     thread.post({ kind: 'clock', offsetMs });
     if (!lacksTable) return;
-    [this.#shared, this.#isStored] = [this.#table, false];
+    this.#shared = this.#table;
+    this.#isStored = false;
+    this.#borrowed = null;
     thread.post({ kind: 'table', table: this.#table.pack(), index: member.appliedIndex });
   }
 
+  async #followStart(thread: SetThread): Promise<void> {
+    await this.#disks.ask(this.#connectedPeers, this.#hasQuorum);
+    this.outdated.update(thread.reports, this.#mayForward);
+    if (!this.#lacksTable && thread.backlog === 0 && !this.#awaitsPeers) this.#isStarting = false;
+  }
+
   /** The other members follow the clock that is furthest ahead, so this wall clock, which may be wrong, sets only the thread's. */
-  #shareStored(thread: SetThread): void {
-    const { member } = this.#dependencies;
+  async #shareStored(thread: SetThread): Promise<void> {
     const hasWaited = performance.now() - this.#startedAtMs >= quorumWaitMs;
-    if (this.#shared !== null || !hasWaited || member.parts.consensus.status().quorum) return;
-    [this.#shared, this.#isStored] = [this.#table, true];
-    thread.post({
-      kind: 'clock',
-      offsetMs: this.#clock.offsetMs ?? offsetByWallClock(this.#table),
-    });
-    thread.post({
-      kind: 'table',
-      table: this.#table.pack(),
-      index: member.appliedIndex,
-      isStored: true,
-    });
+    if (!hasWaited || this.#hasQuorum) return;
+    const newer = this.#dependencies.member.isCaughtUp
+      ? null
+      : await this.#disks.fetchNewer(this.#borrowed ?? this.#applied);
+    if (newer === null && this.#shared !== null) return;
+    this.#borrowed = newer ?? this.#borrowed;
+    const { table, index } = this.#borrowed ?? this.#applied;
+    this.#shared = table;
+    this.#isStored = true;
+    thread.post({ kind: 'clock', offsetMs: this.#clock.offsetMs ?? offsetByWallClock(table) });
+    thread.post({ kind: 'table', table: table.pack(), index, isStored: true });
   }
 
   #startThread(): SetThread {
     const thread: SetThread = new SetThread(
       this.#options,
       (batch) => void this.#commit(thread, batch),
+      (message) => this.#dependencies.logger.warn(message),
     );
     thread.post({ kind: 'names', names: this.names });
     [this.#thread, this.#shared] = [thread, null];

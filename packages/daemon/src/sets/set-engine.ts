@@ -11,6 +11,8 @@ import {
 import type { FromSetThread, SetThreadOptions, ToSetThread } from './set-messages.ts';
 import { SetPositions } from './set-positions.ts';
 import { type SetContext, SetReplica } from './set-replica.ts';
+import type { LogMark } from './uncommitted/change-lines.ts';
+import { type ChangeSource, ChangeStore, saveIntervalMs } from './uncommitted/change-store.ts';
 
 const tickMs = 250;
 const batchElementsMax = 1_000;
@@ -18,27 +20,42 @@ const batchElementsMax = 1_000;
 const batchGapMs = 10;
 /** Dumps take one part in so many of a core. A set with events is dumped only to forget its expired elements. */
 const pace = { polled: { parts: 35, minMs: 900 }, other: { parts: 300, minMs: 5_000 } } as const;
+/** Without a quorum, a poll and the next save take less than a second together. */
+const lonePollMsMin = 400;
+/** A batch that takes longer is saved on this disk too. */
+const commitMsMax = 300;
+
+interface SentBatch {
+  readonly batch: SetBatch;
+  readonly merge: SetMerge | undefined;
+  readonly atMs: number;
+}
 
 /** The logic of the sets' thread. It keeps a copy of the node's `SetTable`. */
-export class SetEngine implements SetContext {
+export class SetEngine implements SetContext, ChangeSource {
   readonly node: string;
   readonly boot: string;
   table: SetTable | null = null;
   index = 0;
   offsetMs = 0;
+  hasQuorum = true;
+  readonly store: ChangeStore;
   readonly #post: (message: FromSetThread) => void;
   readonly #events = new NftSetEvents(() => this.#wake());
   readonly #positions: SetPositions;
   readonly #run = randomUUID();
   readonly #timer = setInterval(() => this.#wake(), tickMs);
+  readonly #storeTimer = setInterval(() => void this.store.check(), saveIntervalMs);
   #replicas: readonly SetReplica[] = [];
-  #sent: { readonly batch: SetBatch; readonly merge: SetMerge | undefined } | null = null;
+  #sent: SentBatch | null = null;
   #sequence = 0;
   #sendAtMs = 0;
   #saveAtMs = 0;
   #reported = '';
   #hasSources = false;
   #isStored = false;
+  /** When the first table came, if that was a stored one. */
+  #storedAtMs: number | null = null;
   #isClosed = false;
   #nextStep: NodeJS.Immediate | undefined;
 
@@ -47,6 +64,20 @@ export class SetEngine implements SetContext {
     this.boot = options.kernelIncarnation;
     this.#positions = new SetPositions(options.positionsFile);
     this.#post = post;
+    this.store = new ChangeStore(options.changesFile, this);
+  }
+
+  get replicas(): readonly SetReplica[] {
+    return this.#replicas;
+  }
+
+  get mark(): LogMark {
+    return { index: this.index, run: this.#run, sequence: this.#sequence };
+  }
+
+  get isStalled(): boolean {
+    if (!this.hasQuorum || this.table === null || this.#isStored) return true;
+    return this.#sent !== null && performance.now() - this.#sent.atMs > commitMsMax;
   }
 
   get ruleDeletedAtMs(): ReadonlyMap<number, number> {
@@ -58,7 +89,7 @@ export class SetEngine implements SetContext {
     const { parts, minMs } = facts?.needsPolling ? pace.polled : pace.other;
     const sharers = this.#replicas.filter((it) => it.facts?.needsPolling === facts?.needsPolling);
     return Math.max(
-      minMs,
+      facts?.needsPolling && !this.hasQuorum ? lonePollMsMin : minMs,
       parts * sharers.reduce((sum, it) => sum + Math.min(it.costMs, costMs), 0),
     );
   }
@@ -68,15 +99,9 @@ export class SetEngine implements SetContext {
     else if (message.kind === 'sources') this.#hasSources = true;
     else if (message.kind === 'verify') void this.#verify(message.timeoutMs);
     else if (message.kind === 'clock') this.#rebase(this.table, this.index, message.offsetMs);
-    else if (message.kind === 'table') {
-      this.#isStored = message.isStored === true;
-      this.#rebase(new SetTable(message.table), message.index, this.offsetMs);
-    } else {
-      const merge = this.#replicas.find(({ id }) => id === message.batch.set)?.merge;
-      for (const key of this.table!.apply(message.batch, message.index, message.members))
-        merge?.onLogged(key);
-      this.index = message.index;
-    }
+    else if (message.kind === 'quorum') this.hasQuorum = message.hasQuorum;
+    else if (message.kind === 'table') this.#onTable(message);
+    else this.#onApplied(message);
     if (this.#sent !== null && this.table?.hasApplied(this.#sent.batch)) {
       const { merge } = this.#sent;
       if (merge?.acknowledge() === false)
@@ -88,16 +113,59 @@ export class SetEngine implements SetContext {
     this.#wake();
   }
 
-  save(): Promise<void> {
-    this.#saveAtMs = performance.now() + 1_000;
-    return this.#positions.save(this.#replicas.map(({ name, origin }) => [name, origin.position]));
+  warn(message: string): void {
+    this.#post({ kind: 'warning', message });
+  }
+
+  /** Saves what the next run needs. */
+  async save(): Promise<void> {
+    await Promise.all([this.#savePositions(), this.store.flush()]);
   }
 
   close(): void {
     this.#isClosed = true;
     clearInterval(this.#timer);
+    clearInterval(this.#storeTimer);
     this.#watch([]);
     this.#events.close();
+  }
+
+  #savePositions(): Promise<void> {
+    this.#saveAtMs = performance.now() + 1_000;
+    return this.#positions.save(this.#replicas.map(({ name, origin }) => [name, origin.position]));
+  }
+
+  #onTable(message: Extract<ToSetThread, { kind: 'table' }>): void {
+    const table = new SetTable(message.table);
+    const indexBefore = this.index;
+    this.#isStored = message.isStored === true;
+    if (this.#isStored) this.#storedAtMs ??= performance.now();
+    this.#rebase(table, message.index, this.offsetMs);
+    this.store.onTable(table, !this.#isStored);
+    for (const it of this.#replicas)
+      this.#countLacked(it, table.sets.get(it.id)?.rows.keys() ?? [], indexBefore);
+    // The main thread waits for a report, also if the index is the same.
+    this.#reported = '';
+  }
+
+  #onApplied({ batch, index, members }: Extract<ToSetThread, { kind: 'applied' }>): void {
+    const table = this.table!;
+    const undeclared = this.#replicas.filter(({ id }) => !table.sets.has(id));
+    const keys = [...table.apply(batch, index, members)];
+    for (const { id, merge } of undeclared) {
+      const stored = table.sets.get(id);
+      if (stored) merge.replaceStored(stored, this.index);
+    }
+    const replica = this.#replicas.find(({ id }) => id === batch.set);
+    for (const key of keys) replica?.merge.onLogged(key);
+    if (replica && batch.node !== this.node) this.#countLacked(replica, keys, this.index);
+    this.index = index;
+  }
+
+  #countLacked(replica: SetReplica, keys: Iterable<string>, afterIndex: number): void {
+    if (this.#storedAtMs === null) return;
+    for (const key of keys)
+      if (replica.merge.lacks(key, afterIndex, this.#storedAtMs)) replica.lackedChanges += 1;
   }
 
   #watch(names: readonly string[]): void {
@@ -130,7 +198,7 @@ export class SetEngine implements SetContext {
     for (const it of this.#replicas) it.step(events);
     this.#send();
     this.#report();
-    if (this.table !== null && performance.now() >= this.#saveAtMs) void this.save();
+    if (this.table !== null && performance.now() >= this.#saveAtMs) void this.#savePositions();
     if (this.#replicas.some(({ isBusy }) => isBusy)) this.#wake();
   }
 
@@ -161,7 +229,7 @@ export class SetEngine implements SetContext {
       ...{ set: replica?.id ?? '', bootIndex },
       rows: new Uint8Array(encodeRows(this.#hasSources ? rows : withoutSources(rows))),
     };
-    this.#sent = { batch, merge: replica?.merge };
+    this.#sent = { batch, merge: replica?.merge, atMs: performance.now() };
     this.#post({ kind: 'propose', batch });
   }
 

@@ -6,6 +6,7 @@ export interface SetThreadOptions {
   readonly node: string;
   readonly kernelIncarnation: string;
   readonly positionsFile: string;
+  readonly changesFile: string;
 }
 
 export type SetCounts = Omit<SetVerification, 'node' | 'error'>;
@@ -13,6 +14,7 @@ export type SetCounts = Omit<SetVerification, 'node' | 'error'>;
 export type ToSetThread =
   | { readonly kind: 'names'; readonly names: readonly string[] }
   | { readonly kind: 'clock'; readonly offsetMs: number }
+  | { readonly kind: 'quorum'; readonly hasQuorum: boolean }
   /** All members can read the sources of rows. */
   | { readonly kind: 'sources' }
   /** Unless the node has caught up with the log, the table and the clock are only its own, and local changes wait. */
@@ -28,12 +30,13 @@ export type ToSetThread =
       readonly index: number;
       readonly members: readonly string[];
     }
-  /** Dumps all sets, and waits until the changes are committed and written. */
+  /** Dumps all sets. With a quorum, it waits until the changes are committed and written. */
   | { readonly kind: 'verify'; readonly timeoutMs: number }
   | { readonly kind: 'stop' };
 
 export type FromSetThread =
   | { readonly kind: 'propose'; readonly batch: SetBatch }
+  | { readonly kind: 'warning'; readonly message: string }
   /** `index` is that of the last `table` or `applied`. */
   | { readonly kind: 'reports'; readonly reports: readonly SetReport[]; readonly index: number }
   | { readonly kind: 'verified'; readonly counts: readonly SetCounts[] };

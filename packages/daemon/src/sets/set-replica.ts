@@ -17,6 +17,7 @@ import { SetDump } from './set-dump.ts';
 import { SetOrigin } from './set-origin.ts';
 import type { SetPosition } from './set-positions.ts';
 import { SetWriter } from './set-writer.ts';
+import type { ChangeStore } from './uncommitted/change-store.ts';
 
 /** What the sets of a firewall share. */
 export interface SetContext {
@@ -26,6 +27,8 @@ export interface SetContext {
   readonly table: SetTable | null;
   readonly index: number;
   readonly offsetMs: number;
+  readonly hasQuorum: boolean;
+  readonly store: Pick<ChangeStore, 'restore' | 'troubleOf'>;
   /** By the index of an ipset. */
   readonly ruleDeletedAtMs: ReadonlyMap<number, number>;
   /** The time between two dumps. */
@@ -35,6 +38,8 @@ export interface SetContext {
 const describeMs = 1_000;
 /** A set that is removed within this time after a flush was not flushed on purpose. */
 const flushHoldMs = 2_000;
+/** The deletes of one flush arrive within this time. */
+const flushMs = 500;
 /** An ipset can only be destroyed after its rules. */
 const reloadMs = 5_000;
 
@@ -46,12 +51,13 @@ export class SetReplica {
   facts: SetFacts | null = null;
   /** When the last complete dump began. */
   dumpedAtMs = Number.NEGATIVE_INFINITY;
+  lackedChanges = 0;
   readonly #context: SetContext;
   readonly #kernel: KernelSet;
   #writer: SetWriter;
   /** `watching`: the set is read, but not merged with the log yet. */
   #stage: 'unusable' | 'reading' | 'watching' | 'joined' = 'unusable';
-  #type = '';
+  #type: string;
   #swappedAtMs = Number.NEGATIVE_INFINITY;
   #dump: SetDump | null = null;
   #costsMs: readonly number[] = [];
@@ -66,6 +72,7 @@ export class SetReplica {
     this.name = name;
     this.#context = context;
     this.#kernel = openSet(name);
+    this.#type = context.store.restore(name, this.merge);
     this.origin = new SetOrigin(context.node, this.#kernel, position);
     this.#writer = new SetWriter(this.#kernel, this.merge);
   }
@@ -79,6 +86,10 @@ export class SetReplica {
   /** The cheaper of the last two dumps, because one may have been preempted. */
   get costMs(): number {
     return this.#costsMs.length === 0 ? 0 : Math.min(...this.#costsMs);
+  }
+
+  get isPolled(): boolean {
+    return this.facts?.needsPolling === true;
   }
 
   get isBusy(): boolean {
@@ -97,15 +108,18 @@ export class SetReplica {
     const backlog = this.merge.dirty.size - this.#writer.failures;
     return {
       ...{ name: this.name, type: this.#type, elements: this.merge.known.size, fault },
-      pollMs: this.facts?.needsPolling ? Math.round(this.#context.intervalOf(this)) : null,
+      pollMs: this.isPolled ? Math.round(this.#context.intervalOf(this)) : null,
       isLoading: fault === null && (this.#stage !== 'joined' || backlog > elementWritesMax),
       hasBacklog: backlog > 0,
+      unsaved: this.#context.store.troubleOf(this.id),
+      lackedChanges: this.lackedChanges,
       risksSwaps: this.#swappedAtMs > 0 && this.facts?.isLockedByDump,
     };
   }
 
-  /** Whether the kernel as of that time is in the log, and the log in the kernel. */
+  /** Whether the kernel as of that time is in the log, and the log in the kernel. Without a quorum: whether it was read. */
   isSettledSince(atMs: number): boolean {
+    if (!this.#context.hasQuorum && this.dumpedAtMs >= atMs) return true;
     if (this.#stage !== 'joined') return this.#fault !== null;
     return this.dumpedAtMs >= atMs && this.merge.isSettled && !this.maySend;
   }
@@ -155,6 +169,7 @@ export class SetReplica {
 
   #step(events: readonly NftEvent[] | null): void {
     const kernel = this.#kernel;
+    if (!this.#isFlushHeld) this.merge.changes.confirmDeletes(performance.now() - flushMs);
     const deletedAtMs = kernel instanceof Ipset && this.#context.ruleDeletedAtMs.get(kernel.index);
     if (deletedAtMs) this.#ruleDeletedAtMs = Math.max(this.#ruleDeletedAtMs, deletedAtMs);
     const isAffected = kernel instanceof NftSet && kernel.isAffectedBy(events);
@@ -310,7 +325,7 @@ export class SetReplica {
   }
 
   #join(): void {
-    const { table, offsetMs, node } = this.#context;
+    const { table, offsetMs, node, hasQuorum } = this.#context;
     const [merge, kernel, nowMs] = [this.merge, this.#kernel, performance.now()];
     const load = this.origin.load!.result(
       merge.known,
@@ -318,9 +333,12 @@ export class SetReplica {
     );
     if (load === null && this.#dump === null)
       this.#dumpAtMs = Math.min(this.#dumpAtMs, this.dumpedAtMs + quiet.ms);
-    if (load === null || table?.typeOn(node, this.name) !== this.#type) return;
+    if (load === null || table === null) return;
+    // Without a quorum, a set that is new to the log cannot wait for its declaration.
+    if (hasQuorum && table.typeOn(node, this.name) !== this.#type) return;
+    const stored = table.sets.get(this.id) ?? { rows: new Map(), forgottenIndex: 0 };
     merge.offsetMs = offsetMs;
-    this.origin.join(merge, table.sets.get(this.id)!, load, this.#position);
+    this.origin.join(merge, stored, load, this.#position);
     [this.#stage, this.#emptiedAtMs] = ['joined', Number.NEGATIVE_INFINITY];
   }
 

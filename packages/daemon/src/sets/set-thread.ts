@@ -19,10 +19,15 @@ export class SetThread {
   /** The log indexes that the thread has yet to report. */
   #unreported: number[] = [];
   #hasSources = false;
+  #hasQuorum = true;
   #onVerified: (counts: readonly SetCounts[]) => void = () => undefined;
   #verifying: Promise<readonly SetCounts[] | null> | null = null;
 
-  constructor(options: SetThreadOptions, onBatch: (batch: SetBatch) => void) {
+  constructor(
+    options: SetThreadOptions,
+    onBatch: (batch: SetBatch) => void,
+    warn: (message: string) => void,
+  ) {
     const script = new URL('./set-worker.js', import.meta.url);
     // The systemd unit lowers its priority by this name, as soon as the node is up.
     this.#worker = withThreadName(
@@ -35,6 +40,7 @@ export class SetThread {
     this.#exited = new Promise((resolve) => this.#worker.once('exit', resolve));
     this.#worker.on('message', (it: FromSetThread) => {
       if (it.kind === 'propose') onBatch(it.batch);
+      else if (it.kind === 'warning') warn(it.message);
       else if (it.kind === 'verified') this.#onVerified(it.counts);
       else
         [this.reports, this.#unreported] = [
@@ -57,6 +63,11 @@ export class SetThread {
   allowSources(): void {
     if (!this.#hasSources) this.post({ kind: 'sources' });
     this.#hasSources = true;
+  }
+
+  setQuorum(hasQuorum: boolean): void {
+    if (hasQuorum !== this.#hasQuorum) this.post({ kind: 'quorum', hasQuorum });
+    this.#hasQuorum = hasQuorum;
   }
 
   /** @returns null if the thread does not answer */

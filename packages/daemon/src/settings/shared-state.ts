@@ -14,7 +14,7 @@ import {
 } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { setName } from '../config/set-options.ts';
-import { setPositionsName } from '../config/state-names.ts';
+import { setChangesName, setPositionsName } from '../config/state-names.ts';
 import type { Host } from '../host/host.ts';
 import type { Logger } from '../runtime/logger.ts';
 import { checkSets } from '../sets/kernel-sets.ts';
@@ -53,8 +53,9 @@ export class SharedState {
         node: id,
         kernelIncarnation: host ? kernelIncarnation() : '',
         positionsFile: join(dataDir, setPositionsName),
+        changesFile: join(dataDir, setChangesName),
       },
-      { member, documents, log: this.#log },
+      { member, documents, logger, log: this.#log },
     );
     this.sets.watch(setsOf(running.current));
   }
@@ -72,7 +73,7 @@ export class SharedState {
     const text = `${current.node.id} cannot apply revision ${this.#newest?.revision ?? 0} of the cluster settings: ${error}`;
     return [
       ...(error === null ? [] : [problem('settings-not-applied', current.node.id, text)]),
-      ...this.sets.health.problems,
+      ...this.sets.problems,
     ];
   }
 

@@ -18,6 +18,10 @@ class SetHost {
   boot = 'first';
   engine = null;
   reports = [];
+  warnings = [];
+  changesFile = join(this.directory, 'uncommitted-sets');
+  /** The table on its disk, while it has no quorum. */
+  stored = null;
   /** The messages that wait while it is cut off. */
   held = null;
 
@@ -29,28 +33,52 @@ class SetHost {
   nft = (script) => ip('exec', this.name, 'nft', script);
 
   start() {
-    const { site, name: node, boot: kernelIncarnation } = this;
+    const { site, name: node, boot: kernelIncarnation, changesFile } = this;
     const onMessage = (it) => {
       if (it.kind === 'reports') this.reports = it.reports;
+      else if (it.kind === 'warning') this.warnings.push(it.message);
       else if (it.kind === 'verified') this.onVerified(it.counts);
       else setImmediate(() => this.overLink(() => site.commit(it.batch)));
     };
     withNamespace(`/run/netns/${node}`, () => {
       this.engine = new SetEngine(
-        { node, kernelIncarnation, positionsFile: join(this.directory, 'sets.json') },
+        { node, kernelIncarnation, changesFile, positionsFile: join(this.directory, 'sets.json') },
         onMessage,
       );
       this.engine.onMessage({ kind: 'names', names: site.names });
     });
     if (site.hasSources) this.engine.onMessage({ kind: 'sources' });
     this.engine.onMessage({ kind: 'clock', offsetMs: 1e12 });
-    this.engine.onMessage({ kind: 'table', table: site.table.pack(), index: site.index });
+    this.#shareTable();
+  }
+
+  #shareTable() {
+    const { site, stored, engine } = this;
+    engine.onMessage({ kind: 'quorum', hasQuorum: stored === null });
+    engine.onMessage({ kind: 'table', table: site.table.pack(), index: site.index, ...stored });
   }
 
   async stop() {
     await this.engine?.save();
+    this.crash();
+  }
+
+  crash() {
     this.engine?.close();
     this.engine = null;
+  }
+
+  loseQuorum() {
+    this.held = [];
+    this.stored = { table: this.site.table.pack(), index: this.site.index, isStored: true };
+    this.engine.onMessage({ kind: 'quorum', hasQuorum: false });
+  }
+
+  /** After a start without a quorum. The messages of earlier runs are lost. */
+  catchUp() {
+    this.held = null;
+    this.stored = null;
+    this.#shareTable();
   }
 
   verify(timeoutMs = 60_000) {

@@ -12,7 +12,7 @@ it.each([
     dependencies: { state: { sets: new SetTable(), group: () => ({ node: null }) } },
   };
   const sets = new ReplicatedSets(
-    { node: 'fw1' },
+    { node: 'fw1', changesFile: '' },
     { member, log: { isAgreed: false, serve() {} }, documents: { serve() {} } },
   );
   // A stopped one starts no thread.

@@ -40,7 +40,11 @@ export class SetHealth {
     const advice = reports
       .filter(({ risksSwaps }) => risksSwaps)
       .map(({ name }) => ({ name, code: 'set-swap-may-fail', text: swapRisk }) as const);
-    this.problems = [...faults, ...advice].map(({ code, name, text }) =>
+    const unsaved = reports.flatMap(({ name, unsaved: cause }) => {
+      const text = `has changes that a power loss would undo: ${cause}`;
+      return cause === undefined ? [] : ({ name, code: 'set-not-saved', text } as const);
+    });
+    this.problems = [...faults, ...advice, ...unsaved].map(({ code, name, text }) =>
       problem(code, facts.node, `On ${facts.node}, the set ${name} ${text}.`, {
         reason: name.startsWith('nft ') ? 'nft' : 'ipset',
       }),

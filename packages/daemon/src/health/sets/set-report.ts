@@ -15,6 +15,10 @@ export interface SetReport extends Omit<SetStatus, 'error'> {
   readonly isLoading: boolean;
   /** Elements wait to be written. */
   readonly hasBacklog?: boolean;
+  /** Why some uncommitted changes are not on the disk. */
+  readonly unsaved?: string | undefined;
+  /** The number of other firewalls' changes that have arrived since the set was filled without a quorum. */
+  readonly lackedChanges?: number;
   /** A script swaps this ipset, and a dump locks it. */
   readonly risksSwaps?: boolean | undefined;
 }

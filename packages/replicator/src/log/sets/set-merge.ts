@@ -1,3 +1,4 @@
+import { LocalChanges } from './local-changes.ts';
 import {
   combinedSource,
   deleted,
@@ -37,6 +38,8 @@ export interface SetDifferences {
 
 /** A smaller change of an expiry is not replicated. */
 const toleranceMs = 300;
+/** This kernel's expiry and the log's may differ by so much. */
+const expiryErrorMs = 2_000;
 
 /**
  * The three-way merge of one set (docs/internals/sets.md). A difference between the kernel and `known` is a local change, and goes to the
@@ -47,12 +50,10 @@ export class SetMerge {
   readonly known = new Map<string, Reading>();
   /** The keys that may need a write, in log order. */
   readonly dirty = new Set<string>();
+  readonly changes: LocalChanges = new LocalChanges();
   /** The cluster's clock minus the local one. */
   offsetMs = 0;
   #stored: StoredSet | null = null;
-  /** Local changes, in local time. */
-  readonly #unsent = new Map<string, SetRow>();
-  readonly #sent = new Map<string, SetRow>();
   /** Keys to delete from the kernel although the log has no delete for them. */
   readonly #stale = new Set<string>();
 
@@ -60,15 +61,15 @@ export class SetMerge {
   #hasRefused = false;
 
   get hasUnsent(): boolean {
-    return this.#unsent.size > 0;
+    return this.changes.unsent.size > 0;
   }
 
   get isSettled(): boolean {
-    return this.#unsent.size + this.#sent.size + this.dirty.size === 0;
+    return this.changes.isEmpty && this.dirty.size === 0;
   }
 
   isPending(key: string): boolean {
-    return this.#pending(key) !== undefined;
+    return this.changes.newest(key) !== undefined;
   }
 
   /** Marks a known element as seen. @returns whether the dump shows nothing new of it */
@@ -104,9 +105,12 @@ export class SetMerge {
     const before = this.known.get(key) ?? last;
     if (before === undefined) return;
     this.known.delete(key);
-    if (!mayHaveExpired(before, nowMs)) this.note(key, deleted, Operation.delete);
-    else if (this.#unsent.get(key)?.tag === Operation.add && !this.#stored?.rows.has(key))
-      this.#unsent.delete(key);
+    const unsent = this.changes.unsent.get(key);
+    if (!mayHaveExpired(before, nowMs)) {
+      this.note(key, deleted, Operation.delete);
+      this.changes.allowUndo(key, unsent, nowMs);
+    } else if (unsent?.tag === Operation.add && !this.#stored?.rows.has(key))
+      this.changes.put(key, undefined);
   }
 
   /** The log has changed the key. It may forget a delete before the kernel has it. */
@@ -120,8 +124,7 @@ export class SetMerge {
 
   /** The set was flushed only to be removed, as fail2ban does when it stops. */
   cancelDeletes(): void {
-    for (const [key, { tag }] of this.#unsent)
-      if (tag === Operation.delete) this.#unsent.delete(key);
+    this.changes.undoDeletes();
   }
 
   /** Decides about all differences between `known` and the log, when it is not known which side has changed. @param confirmAbsent checks keys that the dump may have skipped */
@@ -131,20 +134,19 @@ export class SetMerge {
     nowMs: number,
     confirmAbsent: (keys: readonly string[]) => readonly string[],
   ): void {
-    const absent: string[] = [];
     this.#stored = stored;
     this.#stale.clear();
+    const absent = this.#joinRestored(origin, nowMs);
     for (const [key, own] of this.known)
       if (!this.isPending(key)) this.#joinOwn(key, own, origin, nowMs);
     for (const [key, { tag, expiresMs }] of stored.rows) {
       if (this.known.has(key) || this.isPending(key)) continue;
-      // The last two seconds may be the difference between this kernel's expiry and the log's.
       const leftMs = expiresMs - this.offsetMs - nowMs;
-      if (origin.kind === 'same' && tag <= origin.index && leftMs > 2_000) absent.push(key);
+      if (origin.kind === 'same' && tag <= origin.index && leftMs > expiryErrorMs) absent.push(key);
       if (leftMs > 0) this.dirty.add(key);
     }
     for (const key of confirmAbsent(absent)) this.note(key, deleted, Operation.delete);
-    for (const key of [...this.#unsent.keys(), ...this.#sent.keys()]) this.dirty.add(key);
+    for (const key of this.changes.keys()) this.dirty.add(key);
   }
 
   /** The kernel's set is gone or new. Local changes that the log lacks are kept for the next `join`. */
@@ -183,12 +185,12 @@ export class SetMerge {
   /** The next operations for the log. Call `acknowledge` when they are applied. */
   take(countMax: number): ReadonlyMap<string, SetRow> {
     const batch = new Map<string, SetRow>();
-    for (const [key, operation] of this.#unsent) {
+    for (const [key, operation] of this.changes.unsent) {
       if (batch.size === countMax) break;
-      this.#unsent.delete(key);
+      this.changes.put(key, undefined);
       const row = this.logged(key);
       if (row !== undefined && isRedundant(operation, row)) continue;
-      this.#sent.set(key, operation);
+      this.changes.markSent(key, operation);
       batch.set(key, this.#shifted(operation, this.offsetMs));
     }
     return batch;
@@ -196,9 +198,8 @@ export class SetMerge {
 
   /** @returns whether the table has all elements that were sent */
   acknowledge(): boolean {
-    const keys = [...this.#sent.keys()];
+    const keys = this.changes.acknowledge();
     for (const key of keys) this.dirty.add(key);
-    this.#sent.clear();
     const hasAll = keys.every(
       (key) => !this.known.has(key) || this.#stored?.rows.has(key) !== false,
     );
@@ -232,10 +233,40 @@ export class SetMerge {
     for (const key of this.#stored?.rows.keys() ?? []) {
       const wanted = this.dirty.has(key) ? undefined : this.wanted(key, nowMs);
       if (wanted === deleted) counts.extra += 1;
-      else if (wanted !== undefined && wanted.expiresMs > nowMs + 2_000)
+      else if (wanted !== undefined && wanted.expiresMs > nowMs + expiryErrorMs)
         counts[this.known.has(key) ? 'different' : 'missing'] += 1;
     }
     return counts;
+  }
+
+  /** Whether the log has added, changed or deleted the element after that index, and the kernel lacks that. A renewal does not count. */
+  lacks(key: string, index: number, atMs: number): boolean {
+    const row = this.logged(key);
+    const isOverruled =
+      (this.changes.combined(key)?.tag ?? Operation.declare) !== Operation.declare;
+    if (row === undefined || row.tag <= index || isOverruled) return false;
+    const own = this.known.get(key);
+    if (row.expiresMs === 0) return own !== undefined;
+    return row.expiresMs > atMs && own?.value !== row.value;
+  }
+
+  /** A set that has outlasted the daemon is newer than the changes that the daemon has saved. @returns the keys that it seems to have lost */
+  #joinRestored({ kind }: Origin, nowMs: number): string[] {
+    const absent: string[] = [];
+    for (const key of this.changes.restored) {
+      const saved = this.changes.newest(key)!;
+      const own = this.known.get(key);
+      const isDelete = saved.tag === Operation.delete;
+      if (own === undefined) {
+        if (kind === 'same' && saved.expiresMs > nowMs + expiryErrorMs) absent.push(key);
+        else if (!isDelete && saved.expiresMs <= nowMs && !this.#stored!.rows.has(key))
+          this.changes.put(key, undefined);
+      } else if (kind === 'same' && !isAlike(own, saved, own.errorMs)) {
+        const update = isLonger(own, saved) ? Operation.extend : Operation.change;
+        this.note(key, own, isDelete ? Operation.add : update);
+      }
+    }
+    return absent;
   }
 
   #joinOwn(key: string, own: Reading, { kind, index }: Origin, nowMs: number): void {
@@ -265,29 +296,25 @@ export class SetMerge {
 
   /** Queues a local change. An operation keeps the strength of the one that it replaces, and the element keeps its source. */
   note(key: string, element: SetElement, operation: number, from: number = Source.runTime): void {
-    const last =
-      this.#unsent.get(key) ?? (operation === Operation.add ? undefined : this.newest(key));
+    const unsent = this.changes.unsent.get(key);
+    const last = unsent ?? (operation === Operation.add ? undefined : this.newest(key));
     const source = combinedSource(last?.source, from);
-    const before = this.#unsent.get(key)?.tag ?? operation;
-    this.#unsent.delete(key);
+    const before = unsent?.tag ?? operation;
     if (operation === Operation.add) this.#stale.delete(key);
-    if (operation !== Operation.delete)
-      this.#unsent.set(key, rowOf(element, Math.min(before, operation), source));
-    else if (
+    if (operation !== Operation.delete) {
+      this.changes.put(key, rowOf(element, Math.min(before, operation), source));
+      return;
+    }
+    const mayBeLogged =
       before !== Operation.add ||
-      this.#sent.has(key) ||
-      this.#stored?.rows.has(key) !== false
-    )
-      this.#unsent.set(key, rowOf(element, operation, source));
-  }
-
-  #pending(key: string): SetRow | undefined {
-    return this.#unsent.get(key) ?? this.#sent.get(key);
+      this.changes.mayBeSent(key) ||
+      this.#stored?.rows.has(key) !== false;
+    this.changes.put(key, mayBeLogged ? rowOf(element, operation, source) : undefined);
   }
 
   /** The local change that is on its way, or else the log's row. */
   newest(key: string): SetRow | undefined {
-    return this.#pending(key) ?? this.logged(key);
+    return this.changes.newest(key) ?? this.logged(key);
   }
 
   /** In local time. */

@@ -61,4 +61,25 @@ export const sharedStateKinds = {
     remedy:
       'Give a full set the same size on all firewalls, or delete elements. For an overlap, delete the range that this firewall has. The range of the cluster then takes its place: delete that too before you add another. The elements of an earlier type come back with its declaration. To give them up, apply `sets` once without the set.',
   },
+  'set-not-saved': {
+    severity: 'warning',
+    showAfterMs: 2_900,
+    title: 'Changes of a set are on no disk',
+    isSelfExplanatory: true,
+    cause:
+      'Without a quorum, a firewall saves the changes of its sets to its own disk. That disk has failed, or the changes exceed a limit: 250,000 in all, or 50 a second for long in polled sets.',
+    remedy: 'Bring the missing members back. After a disk error, check the free space and `dmesg`.',
+    risksSessions: false,
+  },
+  'old-sets-used': {
+    severity: 'warning',
+    isShared: true,
+    title: 'A firewall has forwarded with old sets',
+    isSelfExplanatory: true,
+    cause:
+      'It started without a quorum, and could not reach the members that had newer elements. Its sets are up to date now, but a rule for new connections does not stop open sessions.',
+    remedy:
+      'On the MASTER, run `raftwall flows delete --src ADDRESS` for each host that the sets block. Then clear this warning with `systemctl reload raftwalld` on the named firewall, or wait a day.',
+    risksSessions: false,
+  },
 } as const satisfies Record<string, ProblemKind>;

@@ -1,0 +1,80 @@
+import { crc32 } from 'node:zlib';
+import { decodeRows, encodeRows, type SetRow } from '@raftwall/replicator/sets';
+
+/** The state of the log when a change was saved. */
+export interface LogMark {
+  readonly index: number;
+  /** Of the first batch that can have the change. */
+  readonly run: string;
+  readonly sequence: number;
+}
+
+export interface SavedChange {
+  /** In local time. */
+  readonly row: SetRow;
+  readonly mark: LogMark;
+}
+
+/** By key, oldest first. */
+export type SavedChanges = Map<string, SavedChange>;
+
+/** In place of an `Operation`: the key's earlier change no longer counts. */
+export const withdrawn = 0;
+
+interface Line {
+  readonly set: string;
+  readonly mark: LogMark;
+  /** One moment, by the wall clock and by the clock of the rows. */
+  readonly wallMs: number;
+  readonly localMs: number;
+  readonly rows: string;
+}
+
+/** A damaged line loses no more changes than these. */
+const lineRowsMax = 1_000;
+
+/** Each line has a CRC-32 and JSON. @param set its id */
+export function encodeLines(set: string, changes: SavedChanges): string {
+  const groups: { readonly mark: LogMark; readonly rows: Map<string, SetRow> }[] = [];
+  for (const [key, { row, mark }] of changes) {
+    const last = groups.at(-1);
+    if (last && isSameMark(last.mark, mark) && last.rows.size < lineRowsMax)
+      last.rows.set(key, row);
+    else groups.push({ mark, rows: new Map([[key, row]]) });
+  }
+  const times = { wallMs: Date.now(), localMs: Math.round(performance.now()) };
+  const lines = groups.map(({ mark, rows }) => {
+    const line: Line = { set, mark, ...times, rows: encodeRows(rows).toString('base64') };
+    const json = JSON.stringify(line);
+    return `${checksumOf(json)} ${json}\n`;
+  });
+  return lines.join('');
+}
+
+/**
+ * Applies a line to the changes, which are by the id of their set. The time since it was written is taken off the timeouts.
+ *
+ * @returns false if the line is damaged
+ */
+export function applyLine(text: string, sets: Map<string, SavedChanges>): boolean {
+  const json = text.slice(text.indexOf(' ') + 1);
+  if (!json.startsWith('{') || !text.startsWith(`${checksumOf(json)} `)) return false;
+  const { set, mark, wallMs, localMs, rows } = JSON.parse(json) as Line;
+  const shiftMs = performance.now() - localMs - Math.max(0, Date.now() - wallMs);
+  const changes: SavedChanges = sets.get(set) ?? new Map();
+  sets.set(set, changes);
+  for (const [key, row] of decodeRows(Buffer.from(rows, 'base64'))) {
+    changes.delete(key);
+    const expiresMs = row.expiresMs === 0 ? 0 : row.expiresMs + shiftMs;
+    if (row.tag !== withdrawn) changes.set(key, { row: { ...row, expiresMs }, mark });
+  }
+  return true;
+}
+
+function isSameMark(a: LogMark, b: LogMark): boolean {
+  return a.index === b.index && a.run === b.run && a.sequence === b.sequence;
+}
+
+function checksumOf(json: string): string {
+  return crc32(json).toString(16).padStart(8, '0');
+}
