@@ -46,13 +46,13 @@ const ISOLATED = [
 /** Several daemons start several times in these, they wait for real timers, or they send floods. */
 const SLOW_KERNEL = [
   'packages/{daemon,cli}/test/kernel/{backup,link-local,one-member,own-rules,pki,user-namespace}.test.ts',
-  'packages/daemon/test/kernel/{control-protocols,partial-listings,peer-links,set-updates}.test.ts',
+  'packages/daemon/test/kernel/{control-protocols,partial-listings,peer-links,set-updates,lone-sets}.test.ts',
   'packages/cli/test/kernel/real-conntrackd.test.ts',
   'packages/netlink/test/kernel/{arrival-budget,held-traffic}.test.ts',
   'packages/keepalived/test/kernel/keepalived.test.ts',
 ];
 /** The variants of the test case that run in the gate: they cover the most for their time. */
-const QUICK_LAB = ['testcase/{protocols,replication-modes}.test.ts', 'deploy/**/*.test.ts'];
+const QUICK_LAB = ['testcase/replication-modes.test.ts', 'deploy/**/*.test.ts'];
 const LOAD = [
   'testcase/{api-load,cold-burst,costly-requests,churn,overload,standby-stopped,failover-100k}.test.ts',
 ];
@@ -105,6 +105,7 @@ function lab(
 /** Tests of one package import its sources; other packages are seen as built, so `npm run build` comes first. */
 export default defineConfig({
   test: {
+    tags: [{ name: 'long', description: 'Too slow for the gate, which leaves it out.' }],
     // For `--project core --coverage`.
     coverage: {
       provider: 'v8',
@@ -124,7 +125,15 @@ export default defineConfig({
           ...sharing,
         },
       },
-      { test: { name: 'in-memory', include: IN_MEMORY, ...sharing } },
+      {
+        test: {
+          name: 'in-memory',
+          include: IN_MEMORY,
+          ...sharing,
+          // These tests are too short to repay the compiler's inlining.
+          execArgv: ['--no-turbo-inlining'],
+        },
+      },
       { test: { name: 'isolated', include: ISOLATED, ...sharing, isolate: true } },
       { test: { name: 'core', include: CORE, ...sharing } },
       {

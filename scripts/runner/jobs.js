@@ -27,12 +27,13 @@ export async function planJobs(parts, root) {
   for (const [part, suites] of Object.entries(parts)) {
     for (const suite of suites) {
       if (jobs.some((job) => job.suite === suite)) continue;
-      const { only, alone = [] } = suite;
-      const all = testFiles
+      const { only, except = [], alone = [] } = suite;
+      const found = testFiles
         .filter(({ project }) => projectsOf(suite).includes(project))
         .map(({ file }) => file)
         .filter((file) => only === undefined || containsAny(file, only));
-      assertNoUnusedWord(suite, all);
+      assertNoUnusedWord(suite, found);
+      const all = found.filter((file) => !containsAny(file, except));
       for (const isAlone of [true, false]) {
         const files = all.filter((it) => isAlone === (alone === true || containsAny(it, alone)));
         if (files.length > 0) jobs.push({ part, suite, files, isAlone });
@@ -47,8 +48,8 @@ export async function planJobs(parts, root) {
  * @param {Suite} suite
  * @param {string[]} files
  */
-function assertNoUnusedWord({ name, only = [], alone = [] }, files) {
-  const words = [...only, ...(alone === true ? [] : alone)];
+function assertNoUnusedWord({ name, only = [], except = [], alone = [] }, files) {
+  const words = [...only, ...except, ...(alone === true ? [] : alone)];
   const unused = words.find((word) => !files.some((file) => file.includes(word)));
   if (unused !== undefined) throw new Error(`No file of the suite ${name} matches "${unused}".`);
   if (files.length === 0) throw new Error(`The suite ${name} has no test file.`);

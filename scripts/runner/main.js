@@ -53,10 +53,13 @@ function setUp(parts) {
  */
 async function test({ parts, long, nightly, fresh }) {
   setUp(parts);
+  const isGate = !long && Object.keys(parts).every((name) => name in gateParts);
   const environment = {
     ...process.env,
     RAFTWALL_TEST_LONG: long ? '1' : undefined,
     RAFTWALL_TEST_NIGHTLY: nightly ? '1' : undefined,
+    // The gate downloads nothing, and to parse these certificates triples the startup time of Node.js.
+    ...(isGate && { NODE_EXTRA_CA_CERTS: undefined }),
   };
   const revision = revisionOf(root, environment);
   const directory = join(root, 'test-reports', revision.id);

@@ -3,6 +3,7 @@
  * @property {string} name
  * @property {string[]} [projects] Of `vitest.config.ts`. Default: the one with the suite's name.
  * @property {string[]} [only] Limits it to the files whose path contains one of these.
+ * @property {string[]} [except] Leaves out the files whose path contains one of these.
  * @property {string[]} [tools] Scripts in `scripts/platforms` that install the programs that it needs.
  * @property {string[]} [platform] The command that starts vitest.
  * @property {string[]} [flags] Of vitest.
@@ -16,6 +17,7 @@
 const fromDebian13 = (packages) => ['scripts/platforms/debian-13.sh', packages];
 const onDebian13 = ['env', 'RAFTWALL_WALK_SUITE=trixie'];
 const onOldKernel = ['scripts/platforms/debian-kernel.sh'];
+const unitProjects = ['unit', 'in-memory', 'isolated', 'contract'];
 const kernelProjects = ['kernel', 'slow-kernel'];
 const routingFiles = {
   projects: ['routed'],
@@ -26,25 +28,34 @@ const routingFiles = {
 const bootFiles = { projects: ['boot'], tools: ['routing-daemons'], hasPriority: true };
 const testCase = { projects: ['cluster'], only: ['test-case'] };
 
+/** Variations of subjects that faster files test too. */
+const longUnitFiles = ['role-scenarios', 'lost-address', 'outsiders', 'redial'];
+
 /** @type {Suite[]} */
 const gateSuites = [
-  { name: 'unit', projects: ['unit', 'in-memory', 'isolated', 'contract'] },
-  { name: 'sim' },
+  { name: 'unit', projects: unitProjects, except: longUnitFiles },
+  { name: 'sim', except: ['sim/replay'] },
   { name: 'cluster' },
-  { name: 'parity' },
-  { name: 'kernel' },
-  { name: 'release', only: ['public-names', 'stored-data', 'rolling-upgrade'] },
+  { name: 'parity', only: ['one-firewall'] },
+  { name: 'kernel', except: ['ruleset-watch', 'capture-fixtures'] },
+  { name: 'release', only: ['public-names', 'stored-data'] },
   { name: 'dashboard', only: ['packages/dashboard'] },
-  { name: 'process', only: ['chaos-of-three', 'partitions', 'snapshots'] },
+  { name: 'process', only: ['chaos-of-three', 'partitions'] },
   { name: 'core', flags: ['--coverage'] },
 ];
 
 /**
- * They keep both cores busy, so each runs alone.
- * @type {Parts}
+ * The gate's suites keep both cores busy, so each runs alone.
+ * @param {Suite} suite
+ * @returns {Suite}
  */
+function inGate(suite) {
+  return { ...suite, alone: true, flags: [...(suite.flags ?? []), '--tagsFilter=!long'] };
+}
+
+/** @type {Parts} */
 export const gateParts = Object.fromEntries(
-  gateSuites.map((suite) => [suite.name, [{ ...suite, alone: true }]]),
+  gateSuites.map((suite) => [suite.name, [inGate(suite)]]),
 );
 
 /**
@@ -58,9 +69,9 @@ export const longParts = {
     { name: 'routed-sim', projects: ['broken-rules'], only: ['packages/replicator'], alone: true },
     { name: 'mutation', projects: ['guards', 'mutants'], alone: true },
     {
-      name: 'properties',
-      projects: ['unit', 'isolated', 'contract', 'core'],
-      only: ['packages/flow-table', 'packages/raft-ts/test/unit', 'fuzz'],
+      name: 'unit',
+      projects: [...unitProjects, 'core'],
+      except: ['keepalived-meaning', 'test/repository'],
       alone: true,
     },
     { name: 'process' },
@@ -72,6 +83,8 @@ export const longParts = {
     { name: 'failover', alone: ['planned', 'modes', 'sync'] },
     { name: 'reach', tools: ['routing-daemons'], alone: ['broken-master'] },
     { name: 'restore', tools: ['routing-daemons'] },
+    { name: 'ended' },
+    { name: 'cluster', only: ['fault-families', 'test/deploy'], alone: true },
     { name: 'verdict', only: ['random-faults'], alone: true },
     { name: 'layouts', alone: ['fast', 'links'] },
     { name: 'kernel', projects: kernelProjects, alone: ['arrival-budget', 'held-traffic'] },
@@ -88,7 +101,7 @@ export const longParts = {
     { name: 'setup', alone: ['planned-work'] },
     { name: 'release', alone: ['stored-data'] },
     { name: 'remedies' },
-    { name: 'dashboard', only: ['packages/lab'] },
+    { name: 'dashboard', alone: ['packages/dashboard'] },
   ],
   endure: [
     { name: 'load', alone: true },

@@ -36,6 +36,14 @@ export default class ResultReporter {
   }
 }
 
+/**
+ * A long test is no part of the gate, so it does not count as skipped there.
+ * @param {TestCase} test
+ */
+function isLeftOut({ tags, project }) {
+  return tags.some((tag) => project.config.tagsFilter?.includes(`!${tag}`));
+}
+
 /** @param {TestModule} module */
 function report(module) {
   const { children } = module;
@@ -46,7 +54,7 @@ function report(module) {
   const result = {
     file: module.relativeModuleId,
     passed: [...children.allTests('passed')].length,
-    skipped: [...children.allTests('skipped')].length,
+    skipped: [...children.allTests('skipped')].filter((test) => !isLeftOut(test)).length,
     failures,
     seconds: Math.round(module.diagnostic().duration) / 1000,
   };

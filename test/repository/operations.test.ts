@@ -25,7 +25,9 @@ const alertNames = [...alerts.matchAll(/- alert: (\w+)/g)].map(([, name = '']) =
 
 describe('alert rules', () => {
   it('promtool takes them, and each fires and is silent as its unit tests say', () => {
-    const options = { cwd: join(root, 'deploy/prometheus'), encoding: 'utf8' } as const;
+    // Otherwise promtool spends much of its time on garbage collection.
+    const env = { ...process.env, GOGC: '400' };
+    const options = { cwd: join(root, 'deploy/prometheus'), env, encoding: 'utf8' } as const;
     for (const args of [
       ['check', 'rules', 'raftwall-alerts.yml'],
       ['test', 'rules', 'raftwall-alerts.test.yml'],

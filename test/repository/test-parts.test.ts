@@ -12,14 +12,24 @@ const PARTS_OF_0_4_0 = `sim histories routed-sim new-seeds process kernel mutati
   sites routed steering parity restore layouts shared front-ends full-cores debian-13 bird-3 new-nft new-keepalived soak verdict quiet
   release dashboard package walk walk-13 install debian-kernel debian-daemon debian-sets flowtable interfaces node-22 node-24`;
 
+/** The runner's own test has a tag only in the text of a toy file. */
+const hasLongTests = (file: string): boolean =>
+  !file.endsWith('test-runner.test.ts') &&
+  /tags: \['long'\]|\/size\.ts'/.test(readFileSync(join(ROOT, file), 'utf8'));
+
 describe('the parts of the tests', () => {
-  it('every test file runs in the gate or in a long part', () => {
+  it('every test file runs in a long part, or whole in the gate', () => {
     const script = `import { planJobs } from './scripts/runner/jobs.js';
       import { gateParts, longParts } from './scripts/runner/parts.js';
       const jobs = await planJobs({ ...gateParts, ...longParts }, process.cwd());
-      console.log(jobs.flatMap((job) => job.files).join('\\n'));`;
+      console.log(JSON.stringify(jobs));`;
     const linesOf = (file, ...args) => execFileSync(file, args, options).trim().split('\n');
-    const planned = linesOf('node', '--input-type=module', '--eval', script);
+    const jobs = JSON.parse(
+      execFileSync('node', ['--input-type=module', '--eval', script], options),
+    );
+    const planned = jobs.flatMap((job) =>
+      gate.includes(job.part) ? job.files.filter((file) => !hasLongTests(file)) : job.files,
+    );
     const files = linesOf('git', 'ls-files', '-co', '--exclude-standard', '*.test.ts');
     expect(files.length).toBeGreaterThan(300);
     expect(files.filter((file) => !planned.includes(file))).toEqual([]);

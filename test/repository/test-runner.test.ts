@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { gateParts } from '../../scripts/runner/parts.js';
 import { Results } from '../../scripts/runner/results.js';
 import { revisionOf } from '../../scripts/runner/revision.js';
 import { runJobs } from '../../scripts/runner/run.js';
@@ -18,7 +19,7 @@ beforeEach(() => {
   write('started', '');
   write(
     'vitest.config.mjs',
-    "export default { test: { name: 'toy', globals: true, maxWorkers: 3, testTimeout: 50_000 } }",
+    "export default { test: { name: 'toy', tags: [{ name: 'long' }], globals: true, maxWorkers: 3, testTimeout: 50_000 } }",
   );
 });
 afterEach(() => rmSync(root, { recursive: true }));
@@ -78,6 +79,13 @@ it.each([
   await run(jobs, { stopsAtFailure: true });
   const failures = [expect.stringMatching(message)];
   expect(tally(jobs, recorded())).toMatchObject({ failures, notRun: 1 });
+});
+
+it('the gate leaves out a long test, and does not count it as skipped', async () => {
+  const mixed = "it('a', () => {}); it.skip('b'); it('c', { tags: ['long'] }, () => missing);";
+  const jobs = [jobOf({ mixed }, { flags: gateParts.unit[0].flags })];
+  await run(jobs);
+  expect(tally(jobs, recorded())).toMatchObject({ passed: 1, skipped: 1, failures: [] });
 });
 
 it('a suite whose daemons have priority does not run beside an ordinary one', async () => {

@@ -171,7 +171,7 @@ describe("VyOS's op-mode", () => {
 });
 
 describe('the command line', () => {
-  it('every topic of -s that sosreport asks for succeeds', async () => {
+  it('every topic of -s that sosreport asks for succeeds', { tags: ['long'] }, async () => {
     for (const topic of [
       'network',
       'cache',
@@ -226,7 +226,9 @@ describe('the command line', () => {
   });
 });
 
-it('-d starts what agents look for by name and command line, and -k ends it', async () => {
+it('-d starts what agents look for by name and command line, and -k ends it', {
+  tags: ['long'],
+}, async () => {
   const own = join(directory, 'own.conf');
   const [socket, yaml] = [join(directory, 'own.sock'), join(directory, 'own.yaml')];
   await writeFile(`${own}.raftwall`, `RAFTWALL_SOCKET=${socket}\nRAFTWALL_CONFIG=${yaml}\n`);

@@ -88,7 +88,10 @@ function expectReadinessDecides(site: Site, done: readonly Conversion[]): void {
   }
 }
 
-it('H4, H5: init and join keep the VIP owners for all results of the checks, or name a line', async () => {
+it('H4, H5: init and join keep the VIP owners for all results of the checks, or name a line', {
+  tags: ['long'],
+  timeout: 600_000,
+}, async () => {
   const firewalls = await plannedFirewalls(directoryWith(), 3);
   const numRuns = bySize({ gate: 100, long: 1_000 });
   let complete = 0;
@@ -118,7 +121,7 @@ it('H4, H5: init and join keep the VIP owners for all results of the checks, or 
   ]);
   await fc.assert(property, { numRuns, examples });
   expect(complete).toBeGreaterThan(numRuns / 3);
-}, 600_000);
+});
 
 it.each([
   [

@@ -103,7 +103,10 @@ it('keeps the differences that weighted checks depend on, and raises the weight'
   expect(await updated(cluster)).toEqual([190, 140, 51]);
 });
 
-it('keeps the order of any three priorities, updated from the highest down', async () => {
+it('keeps the order of any three priorities, updated from the highest down', {
+  tags: ['long'],
+  timeout: 60_000,
+}, async () => {
   const cluster = await joined(100, 100, 100);
   const tens = fc.integer({ min: 1, max: 21 }).map((it) => 10 * it);
   const order = (all: readonly number[]): number[] =>
@@ -113,7 +116,7 @@ it('keeps the order of any three priorities, updated from the highest down', asy
     expect(order(await updated(rewrite(cluster, priorities, 20)))).toEqual(order(priorities));
   });
   await fc.assert(property, { numRuns: 20 });
-}, 60_000);
+});
 
 it('H4: brings back the checks that release 0.2.0 hid above 254, but not while a standby lacks flows', async () => {
   const cluster = rewrite(await joined(100, 100), [150, 140], 51, 100);

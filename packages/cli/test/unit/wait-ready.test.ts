@@ -43,7 +43,9 @@ async function ask(args: string[], { answers = 0, answerAfterMs = 0 } = {}) {
 
 const waitReady = (seconds: string) => ['status', '--wait-ready', seconds];
 
-it.concurrent('a daemon that stands still cannot be reached, which is known after five seconds', async () => {
+it.concurrent('a daemon that stands still cannot be reached, which is known after five seconds', {
+  tags: ['long'],
+}, async () => {
   const { code, err, tookMs } = await ask(waitReady('1.5'));
   expect(code).toBe(3);
   expect(err).toContain('timed out');
@@ -54,9 +56,13 @@ it.concurrent('a daemon that stands still cannot be reached, which is known afte
 it.concurrent.each([
   { args: ['status'], code: 3 },
   { args: ['-s'], code: 1 },
-])('$args does not wait for ever for a daemon that stands still', async ({ args, code }) => {
-  expect(await ask(args)).toMatchObject({ code });
-});
+])(
+  '$args does not wait for ever for a daemon that stands still',
+  { tags: ['long'] },
+  async ({ args, code }) => {
+    expect(await ask(args)).toMatchObject({ code });
+  },
+);
 
 it.concurrent('one that stands still later was not ready, as it has said', async () => {
   const { code, err } = await ask(waitReady('1.5'), { answers: 2 });

@@ -132,7 +132,7 @@ describe('on a terminal', () => {
     expect(Math.max(...terminal.lines.map(({ length }) => length))).toBe(60);
   });
 
-  it('says that the daemon is away, and goes on when it is back', async () => {
+  it('says that the daemon is away, and goes on when it is back', { tags: ['long'] }, async () => {
     const terminal = new WatchedTerminal();
     await expect.poll(() => terminal.text, POLL).toContain('leader   fw1 (term 3)');
     await api?.stop();
@@ -153,7 +153,7 @@ import { runInNewContext } from 'node:vm';
 setFlagsFromString('--expose-gc');
 setInterval(runInNewContext('gc'), 200).unref();`;
 
-it('says that a daemon that stands still is away', async () => {
+it('says that a daemon that stands still is away', { tags: ['long'] }, async () => {
   const module = `data:text/javascript,${encodeURIComponent(COLLECTING)}`;
   vi.stubEnv('NODE_OPTIONS', `--import ${module}`);
   await api?.stop();

@@ -102,7 +102,9 @@ describe('NetlinkKernel', () => {
     expect(flows).toBe(2);
   });
 
-  it('V3 liveness: a look at the hooks does not hold the loop while another program flushes the table', async () => {
+  it('V3 liveness: a look at the hooks does not hold the loop while another program flushes the table', {
+    tags: ['long'],
+  }, async () => {
     const inside = ['netns', 'exec', namespace];
     ip(...inside, 'iptables', '-A', 'FORWARD', '-m', 'conntrack', '--ctstate', 'ESTABLISHED');
     const flows = Math.min(200_000, kernel.countMax() - 100);

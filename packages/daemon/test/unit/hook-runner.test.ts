@@ -36,9 +36,9 @@ it('does not report its arguments, which may be secrets', async () => {
   await expect(run(hook)).rejects.toThrow('exited with 1: POST /?key=(hidden) failed');
 });
 
-it('waits for the children of a hook, kills those of one that fails, and leaves a service', async ({
-  onTestFinished,
-}) => {
+it('waits for the children of a hook, kills those of one that fails, and leaves a service', {
+  tags: ['long'],
+}, async ({ onTestFinished }) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwall-hook-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const late = (name, code) => [

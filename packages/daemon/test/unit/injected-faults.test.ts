@@ -126,7 +126,7 @@ it.each([
   expect(() => parseFaultPlan(text)).toThrow(message);
 });
 
-it('is in no published package', () => {
+it('is in no published package', { tags: ['long'] }, () => {
   const [packed] = JSON.parse(
     execFileSync('npm', ['pack', '--dry-run', '--json'], { cwd: PACKAGE, encoding: 'utf8' }),
   );

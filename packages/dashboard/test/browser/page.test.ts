@@ -6,6 +6,7 @@ import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { sampleFlow } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { plannedStatus } from '../../../admin-api/test/fixtures/planned-status.ts';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { PageServer, wellStatus } from '../support/page-server.ts';
 import {
   launchBrowser,
@@ -161,7 +162,9 @@ describe('charts', () => {
       .toBeGreaterThan(150);
   });
 
-  it('a latency that is known of single moments only is a dot, and then a line', async () => {
+  it('a latency that is known of single moments only is a dot, and then a line', {
+    tags: ['long'],
+  }, async () => {
     const { page } = await open({ skipsTime: true });
     const latency = page.locator('figure', { hasText: 'Commit latency' });
     const value = latency.locator('b').first();
@@ -183,6 +186,7 @@ describe('charts', () => {
 
   it.each([390, 760, 1280])(
     '%d pixels wide: captions are of one height, whatever they say',
+    { tags: ['long'] },
     async (width) => {
       const { page } = await open({ viewport: { width, height: 900 }, skipsTime: true });
       await expect.poll(() => page.locator('figure b').allInnerTexts()).toContain('2');
@@ -223,7 +227,9 @@ it('V5 shows planned work in place of its problems', async () => {
 });
 
 describe('flows', () => {
-  it('return to the first page when the cursor has expired, whatever the message is', async () => {
+  it('return to the first page when the cursor has expired, whatever the message is', {
+    tags: ['long'],
+  }, async () => {
     const { page } = await open();
     const count = () => textOf(page, '#flow-count');
     await expect.poll(count).toBe('1–50');
@@ -260,7 +266,9 @@ describe('flows', () => {
     expect(faults).toEqual([]);
   });
 
-  it('one search at a time, and no word of a node that is busy for a moment', async () => {
+  it('one search at a time, and no word of a node that is busy for a moment', {
+    tags: ['long'],
+  }, async () => {
     const { page } = await open();
     await expect.poll(() => textOf(page, '#flow-count')).toBe('1–50');
     const { node } = server;
@@ -400,7 +408,7 @@ describe('by keyboard', () => {
     expect(await focused(page)).toBe('help-button');
   });
 
-  it('the skip link leads to the cluster', async () => {
+  it('the skip link leads to the cluster', { tags: ['long'] }, async () => {
     const { page } = await open();
     await page.keyboard.press('Tab');
     await page.keyboard.press('Enter');
@@ -425,7 +433,9 @@ describe('themes', () => {
     expect(await background(page)).toBe(dark);
   });
 
-  it.each(['light', 'dark'] as const)('%s: axe-core finds nothing wrong', async (colorScheme) => {
+  const schemes = bySize<('light' | 'dark')[]>({ gate: ['light'], long: ['light', 'dark'] });
+
+  it.each(schemes)('%s: axe-core finds nothing wrong', async (colorScheme) => {
     const watched = await open({ colorScheme });
     const { page } = watched;
     await page.locator('#flow-rows tr', { hasText: 'ESTABLISHED' }).first().waitFor();
@@ -439,7 +449,9 @@ describe('themes', () => {
     expect(await watched.accessibilityFaults()).toEqual([]);
   });
 
-  it('narrow: nothing is wider than the window, and no table scrolls sideways', async () => {
+  it('narrow: nothing is wider than the window, and no table scrolls sideways', {
+    tags: ['long'],
+  }, async () => {
     const original = {
       src: '2001:db8:1111:2222:3333:4444:5555:6666',
       dst: '2001:db8::2',

@@ -142,7 +142,9 @@ function journalBytes(directory: string): number {
 }
 
 describe('Checkpoint', () => {
-  it('LevelDB notes every file that it ever made: these notes begin anew, in the same checkpoint', async () => {
+  it('LevelDB notes every file that it ever made: these notes begin anew, in the same checkpoint', {
+    tags: ['long'],
+  }, async () => {
     const rounds = Array.from({ length: 150 }, (_, round) => blobOf(creates(0, 600, round)));
     const sizes: number[] = [];
     for (const journalBytesMax of [1 << 20, 4096]) {
@@ -519,7 +521,7 @@ describe('T4 damage', () => {
     expect(table.digest()).toEqual(newTable().digest());
   }
 
-  it('T4 any record deleted is reported', async () => {
+  it('T4 any record deleted is reported', { tags: ['long'] }, async () => {
     const { directory } = await newVictim();
     for (const key of (await entriesOf(directory)).keys()) {
       const copy = newDirectory();
@@ -596,7 +598,9 @@ describe('T4 damage', () => {
     await expectDamage(directory);
   });
 
-  it('T4 bits flipped in the files are reported, or leave an earlier round whole', async () => {
+  it('T4 bits flipped in the files are reported, or leave an earlier round whole', {
+    tags: ['long'],
+  }, async () => {
     const { directory, states } = await newVictim();
     const random = new Random(11);
     let reported = 0;

@@ -107,7 +107,7 @@ function runDifferential(
 }
 
 describe('FlowTable', () => {
-  it('is what a Map would be over hundreds of thousands of operations', () => {
+  it('is what a Map would be over hundreds of thousands of operations', { tags: ['long'] }, () => {
     const table = newTable();
     expectEqual(table, runDifferential(table, 200_000, 20_000, 42));
   });
@@ -262,7 +262,9 @@ describe('FlowTable', () => {
     expect(table.remainingSeconds(slot)).toBe(0);
   });
 
-  it('T3 never refuses: apply goes on far beyond the flows that were expected', () => {
+  it('T3 never refuses: apply goes on far beyond the flows that were expected', {
+    tags: ['long'],
+  }, () => {
     const table = new FlowTable({ flowsExpected: 0 }, { nowMs: () => 0 });
     const writer = new OperationWriter({ byteLengthMax: 64 * 1024 * 1024 });
     for (let key = 0; key < 200_000; key += 1) writer.create(newFlow(key, 0x0b, key));
@@ -318,7 +320,9 @@ describe('FlowTable', () => {
     expect([table.generation(table.find(flows[0])), table.digest()]).toEqual([0, digest]);
   });
 
-  it('K12 finds some flow by reply for every flow, over many operations', () => {
+  it('K12 finds some flow by reply for every flow, over many operations', {
+    tags: ['long'],
+  }, () => {
     const table = newTable();
     runDifferential(table, 60_000, 5000, 3);
     const into = new FlowRecord();

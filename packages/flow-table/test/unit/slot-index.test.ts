@@ -47,7 +47,9 @@ it('slots beyond what an entry of the index has bits for are refused', () => {
   expect(() => new SlotArena(28, [32]).allocate()).toThrow(RangeError);
 });
 
-it('an index with reserved room does not grow until it is used up, and shrinks as another does', () => {
+it('an index with reserved room does not grow until it is used up, and shrinks as another does', {
+  tags: ['long'],
+}, () => {
   const arena = new SlotArena(13, [32]);
   const index = new SlotIndex({ arena, hashWord, slotsExpected: 1, matches: () => true });
   const bytesBefore = index.byteLength;

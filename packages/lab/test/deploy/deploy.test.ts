@@ -93,7 +93,9 @@ describe('what deploy/ offers', () => {
     },
   );
 
-  it('V3 liveness: keepalived gives the address up when nobody renews the track file, and takes it again', async () => {
+  it('V3 liveness: keepalived gives the address up when nobody renews the track file, and takes it again', {
+    tags: ['long'],
+  }, async () => {
     await machine.ip([
       'address add 192.168.0.11/24 dev eth1',
       'address add 192.168.1.11/24 dev eth0',

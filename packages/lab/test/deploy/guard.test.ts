@@ -56,7 +56,9 @@ async function survivors(traffic, withinMs = 20_000) {
   return (await traffic.settle(withinMs)).survived;
 }
 
-it('the boot guard holds earlier sessions and BGP, passes new connections untracked, and ends by itself', async () => {
+it('the boot guard holds earlier sessions and BGP, passes new connections untracked, and ends by itself', {
+  tags: ['long'],
+}, async () => {
   const open = (from, host, echoPort) =>
     Traffic.open({ ...hosts, a: from }, { sessions: 2, host, echoPort });
   const [earlier, earlier6, own, bgp] = await Promise.all([

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import {
   breakableCluster,
   type Cluster,
@@ -29,6 +30,9 @@ const CASES: readonly (readonly [
   ['overload', 'syn-flood', 'active'],
 ];
 
+/** They take the longest, and the gate has faster tests of cut links, failing disks and expired certificates. */
+const leftOut = bySize({ gate: ['member link', 'storage', 'host'], long: [] });
+
 it('every family of faults has a case', () => {
   expect(CASES.map(([family]) => family)).toEqual(Object.keys(faultFamilies));
 });
@@ -44,6 +48,7 @@ async function deleteFlows(cluster: Cluster): Promise<void> {
 const step = sharedCluster({ ...breakableCluster, ...everyReplicationMode, tls: true });
 
 for (const [family, name, role, outageMs = 0] of CASES) {
+  if (leftOut.includes(family)) continue;
   step(
     `${family}: ${name} of the ${role} firewall costs no session and no flow`,
     async (cluster) => {

@@ -86,7 +86,9 @@ it('A3 a removed member and a node that never joined are refused, with and witho
   expect(direct).toEqual([]);
 });
 
-it('A3 a member that missed the changes elects a node that it does not know, and catches up', async () => {
+it('A3 a member that missed the changes elects a node that it does not know, and catches up', {
+  tags: ['long'],
+}, async () => {
   const { addresses, run, leader, second, third } = await threeMembers();
   await stop(third);
   // It does not know the leader either.

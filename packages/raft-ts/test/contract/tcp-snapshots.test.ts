@@ -185,7 +185,10 @@ describe('snapshots over files and TCP', () => {
     expect(leader.sent).toEqual([behind]);
   }, 120_000);
 
-  it('cut in the middle, and after a restart of the receiver, it goes on where it was', async () => {
+  it('cut in the middle, and after a restart of the receiver, it goes on where it was', {
+    tags: ['long'],
+    timeout: 120_000,
+  }, async () => {
     const ids = ['a', 'b', 'c'];
     const limits = { snapshotBytesPerSecondMax: 8_000_000 };
     const direct = await freeAddresses(ids);
@@ -228,9 +231,12 @@ describe('snapshots over files and TCP', () => {
     expect(leader.sentBytes).toBeGreaterThanOrEqual(meta.bytes);
     await propose(second, 'after', 20);
     await untilEqual([leader, other, second], 623);
-  }, 120_000);
+  });
 
-  it('a new learner joins by snapshot, and becomes a voter', async () => {
+  it('a new learner joins by snapshot, and becomes a voter', {
+    tags: ['long'],
+    timeout: 120_000,
+  }, async () => {
     const directory = newDirectory();
     const { d, ...founders } = await freeAddresses(['a', 'b', 'c', 'd']);
     const { leader, other } = await leaveBehind({ directory, addresses: founders }, 60);
@@ -243,9 +249,12 @@ describe('snapshots over files and TCP', () => {
     await propose(learner, 'joined', 10);
     await untilEqual([leader, other, learner], 73);
     expect(leader.sent).toEqual(['d']);
-  }, 120_000);
+  });
 
-  it('a wiped member returns by snapshot once it was removed and added again', async () => {
+  it('a wiped member returns by snapshot once it was removed and added again', {
+    tags: ['long'],
+    timeout: 120_000,
+  }, async () => {
     const directory = newDirectory();
     const addresses = await freeAddresses(['a', 'b', 'c']);
     const { leader, other, behind } = await leaveBehind({ directory, addresses }, 60);
@@ -256,9 +265,12 @@ describe('snapshots over files and TCP', () => {
     expect(wiped.installed).toHaveLength(1);
     await propose(wiped, 'returned', 10);
     await untilEqual([leader, other, wiped], 73);
-  }, 120_000);
+  });
 
-  it('B28 a snapshot tells who was away that another member was replaced', async () => {
+  it('B28 a snapshot tells who was away that another member was replaced', {
+    tags: ['long'],
+    timeout: 120_000,
+  }, async () => {
     const ids = ['a', 'b', 'c', 'd'];
     const place = { directory: newDirectory(), addresses: await freeAddresses(ids) };
     const all = await Promise.all(ids.map((id) => start(id, place)));
@@ -284,5 +296,5 @@ describe('snapshots over files and TCP', () => {
     const isReached = (from: Member, to: Member): boolean =>
       from.node.status().members.some((peer) => peer.id === to.node.id && peer.reachable);
     await until(() => isReached(back, successor) && isReached(successor, back));
-  }, 120_000);
+  });
 });

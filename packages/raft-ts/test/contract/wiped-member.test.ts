@@ -51,7 +51,10 @@ it('B28 wiped member: refused until it was removed and added again, and level on
   expect(again.refused[0]).toMatchObject({ by: 'peer', reason: 'incarnation' });
 }, 60_000);
 
-it('B28 a member that was away while another one was replaced takes the new one', async () => {
+it('B28 a member that was away while another one was replaced takes the new one', {
+  tags: ['long'],
+  timeout: 60_000,
+}, async () => {
   const directory = newDirectory();
   const addresses = await freeAddresses(['a', 'b', 'c', 'd']);
   const all = await Promise.all(
@@ -82,4 +85,4 @@ it('B28 a member that was away while another one was replaced takes the new one'
   while (!reaches(back, successor) || !reaches(successor, back)) {
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
-}, 60_000);
+});

@@ -1,5 +1,6 @@
 import { type SimulationReport, Simulator, type SimulatorOptions } from 'raft-ts/testing';
 import { describe, expect, it } from 'vitest';
+import { bySize } from '../size.ts';
 import { traceOfProcess } from './replay.ts';
 
 const program = new URL('../../dist/testing/simulate.js', import.meta.url);
@@ -26,7 +27,9 @@ async function traceOf(seed: number, disk: boolean): Promise<readonly string[]> 
 }
 
 describe('simulator', () => {
-  it.each([false, true])('gives the same run in any process, on disk: %s', async (disk) => {
+  const disks = bySize({ gate: [true], long: [false, true] });
+
+  it.each(disks)('gives the same run in any process, on disk: %s', async (disk) => {
     const first = await traceOf(7, disk);
     expect(first.length).toBeGreaterThan(100);
     expect(await traceOf(7, disk)).toEqual(first);

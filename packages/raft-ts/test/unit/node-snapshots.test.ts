@@ -61,7 +61,9 @@ describe('a member that the log no longer reaches', () => {
     await laggard.applied(leader.node.status().appliedIndex);
   });
 
-  it('one that cannot store its snapshot is not sent it again without pause', async () => {
+  it('one that cannot store its snapshot is not sent it again without pause', {
+    tags: ['long'],
+  }, async () => {
     const leader = await open({ snapshotEntriesMax: 20 });
     const [laggard] = othersThan(leader) as [SnapshotMember];
     const { network } = cluster;

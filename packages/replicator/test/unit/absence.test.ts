@@ -53,6 +53,7 @@ describe('K9 absence', () => {
   });
 
   it('K9 absence proves little: more flows than may wait are found gone at once: page by page, in one epoch', {
+    tags: ['long'],
     timeout: 60_000,
   }, async () => {
     const cluster = await activeCluster();

@@ -283,7 +283,9 @@ describe('K18 a deposed node hands over the flows that only it has', () => {
     expect(counts(cluster)).toEqual([1, 1, 1]);
   });
 
-  it('K18: no resync deletes the flows that still wait for their turn', async () => {
+  it('K18: no resync deletes the flows that still wait for their turn', {
+    tags: ['long'],
+  }, async () => {
     const cluster = await activeCluster();
     cluster.takesDirect = true;
     const [fw1, fw2] = nodesOf(cluster);

@@ -271,7 +271,7 @@ describe('the health', () => {
     ]);
   });
 
-  it('reports unprotected flows of mode sync for five minutes', async () => {
+  it('reports unprotected flows of mode sync', async () => {
     const { clock, fw1 } = await watchedCluster();
     await clock.advance(5_000);
     fw1.node.counters.syncUnprotected.deadline += 2;
@@ -279,6 +279,14 @@ describe('the health', () => {
     expect(fw1.health.problems).toMatchObject([
       { code: 'sync-unprotected', message: expect.stringContaining('(deadline)') },
     ]);
+  });
+
+  it('reports them for five minutes', { tags: ['long'] }, async () => {
+    const { clock, fw1 } = await watchedCluster();
+    await clock.advance(5_000);
+    fw1.node.counters.syncUnprotected.deadline += 2;
+    await clock.advance(500);
+    expect(fw1.codes).toEqual(['sync-unprotected']);
     await clock.advance(300_001);
     expect(fw1.codes).toEqual([]);
   });

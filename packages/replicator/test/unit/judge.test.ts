@@ -109,7 +109,7 @@ it('V8 a member that is behind the log shows one readiness', async () => {
   expect([ready, members[1].ready]).toEqual([false, false]);
 });
 
-it('reading the status changes nothing', async () => {
+it('reading the status changes nothing', { tags: ['long'] }, async () => {
   const story = async (isRead) => {
     const { clock, fw1, fw2, fw3 } = await watchedCluster();
     const events = [

@@ -1,5 +1,6 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { site } from '../support/copying-site.ts';
 import { established, flowOf, Status } from '../support/flows.ts';
 
@@ -131,7 +132,7 @@ describe('case 10: a UDP stream on the active node, beside a standby that forwar
     }
   }
 
-  it.each([112, 116, 119, 120])(
+  it.each(bySize({ gate: [119], long: [112, 116, 119, 120] }))(
     'keeps its NAT port if its next packet passes that standby after %i s',
     async (second) => {
       expect(await lifetime(second)).toBeGreaterThanOrEqual(second + 120);

@@ -21,7 +21,9 @@ function batches(cluster: FakeCluster): number {
 }
 
 describe('K14 touches', () => {
-  it('K14 holds: a stream that outlasts its timeout has its remaining time committed, again and again', async () => {
+  it('K14 holds: a stream that outlasts its timeout has its remaining time committed, again and again', {
+    tags: ['long'],
+  }, async () => {
     const cluster = await activeCluster();
     const { kernel, counters } = cluster.node('fw1');
     const fw2 = cluster.node('fw2');
@@ -285,7 +287,9 @@ describe('K14 flowtables', () => {
 });
 
 describe('K14 ends', () => {
-  it('K14 an established connection that found no room at a takeover comes into the kernel when there is some', async () => {
+  it('K14 an established connection that found no room at a takeover comes into the kernel when there is some', {
+    tags: ['long'],
+  }, async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
     fw2.kernel.countMax = () => 1;

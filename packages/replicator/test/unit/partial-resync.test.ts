@@ -39,7 +39,7 @@ it('finds a stream that nobody answers', async () => {
   expect(dumps()).toEqual(before);
 });
 
-it('dumps often again once a flow has come without events', async () => {
+it('dumps often again once a flow has come without events', { tags: ['long'] }, async () => {
   const { clock, fw1, fw2 } = await largeSite();
   fw1.kernel.unobserved(flowOf({ sport: 98 }));
   for (let second = 0; second < 600 && !fw2.kernel.has(flowOf({ sport: 98 })); second += 1)

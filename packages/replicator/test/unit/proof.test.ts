@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { withProofs } from '../../src/operator/health/facts/proof-board.ts';
 import { KernelEventKind } from '../../src/ports.ts';
 import { flowOf } from '../support/flows.ts';
@@ -104,22 +105,30 @@ describe('the proof', () => {
     expect(fw1.health.problems[0].message).toMatch(/^There is no proof that fw2 .*MTU/);
   });
 
-  it.each([
+  const damages = [
     ['is gone', (kernel) => kernel.vanished(nat(2))],
     ['has another NAT port', (kernel) => kernel.unobserved(nat(2, { natPort: 9 }))],
     ['has another mark', (kernel) => kernel.unobserved(nat(2, { mark: 9 }))],
     ['is closed', (kernel) => kernel.unobserved(nat(2, { state: 8 }))],
-  ])("fails when a standby's entry %s, until a resync repairs it", async (_, inject) => {
-    const site = await clusterWith(5);
-    inject(site.fw2.node.kernel);
-    await site.clock.advance(4_000);
-    expectFailure(site, /1 of 5 sampled flows of fw1 .* 192\.168\.0\.3:2 /);
-    expect(proofOf(site.fw1, 'fw3').state).toBe('fresh');
-    await site.clock.advance(35_000);
-    expect(site.fw3.health).toMatchObject({ sessionsSafe: true, problems: [] });
-  });
+  ];
+  const tested = bySize({ gate: damages.slice(0, 2), long: damages });
 
-  it('finds one new flow that is missing among many, and does not pass by chance afterwards', async () => {
+  it.each(tested)(
+    "fails when a standby's entry %s, until a resync repairs it",
+    async (_, inject) => {
+      const site = await clusterWith(5);
+      inject(site.fw2.node.kernel);
+      await site.clock.advance(4_000);
+      expectFailure(site, /1 of 5 sampled flows of fw1 .* 192\.168\.0\.3:2 /);
+      expect(proofOf(site.fw1, 'fw3').state).toBe('fresh');
+      await site.clock.advance(35_000);
+      expect(site.fw3.health).toMatchObject({ sessionsSafe: true, problems: [] });
+    },
+  );
+
+  it('finds one new flow that is missing among many, and does not pass by chance afterwards', {
+    tags: ['long'],
+  }, async () => {
     const site = await clusterWith(1_000);
     site.fw2.node.kernel.refuses = (_, flow) => Number(flow.originalL4 >>> 16 === 5_000);
     site.fw1.node.kernel.born(nat(5_000));
@@ -142,7 +151,9 @@ describe('the proof', () => {
     expect(proofOf(site.fw3, 'fw2').state).toBe('fresh');
   });
 
-  it('finds the one entry among many that another program has closed', async () => {
+  it('finds the one entry among many that another program has closed', {
+    tags: ['long'],
+  }, async () => {
     const site = await clusterWith(1_000);
     site.fw2.node.kernel.unobserved(nat(77, { state: 8 }));
     site.fw2.node.kernel.emit(KernelEventKind.update, nat(77, { state: 8 }), 4_711);

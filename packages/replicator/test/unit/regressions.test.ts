@@ -248,7 +248,9 @@ describe('applier', () => {
     expect(after).toBeGreaterThan(before + 10);
   });
 
-  it('many flows are written one batch at a time, each of them once', async () => {
+  it('many flows are written one batch at a time, each of them once', {
+    tags: ['long'],
+  }, async () => {
     const cluster = await activeCluster();
     const { kernel } = cluster.node('fw2');
     const execute = kernel.execute.bind(kernel);
@@ -341,7 +343,9 @@ describe('limits', () => {
     expect(fw1.kernel.dumps).toBeLessThanOrEqual(3);
   });
 
-  it('a dump that goes on after the epoch ended does not fill a window that nobody sends', async () => {
+  it('a dump that goes on after the epoch ended does not fill a window that nobody sends', {
+    tags: ['long'],
+  }, async () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
     cluster.drops = (command) => command.kind === CommandKind.batch;

@@ -345,7 +345,9 @@ describe('a flow that passes a standby', () => {
     expect(fw1.kernel.get(flowOf())?.timeoutSeconds).toBeGreaterThan(400_000);
   });
 
-  it('is renewed once if the kernel shows no reason for its short timeout, and then expires', async () => {
+  it('is renewed once if the kernel shows no reason for its short timeout, and then expires', {
+    tags: ['long'],
+  }, async () => {
     const { clock, fw1, fw2 } = await site();
     for (const { kernel } of [fw1, fw2]) {
       kernel.flowTimeouts = { ...kernel.flowTimeouts, tcpEstablishedSeconds: 400 };

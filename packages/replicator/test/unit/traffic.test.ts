@@ -45,7 +45,7 @@ async function watching() {
 }
 
 describe('asymmetric paths without the key', () => {
-  it('are an error on every node, until five minutes after the last reply', async () => {
+  it('are an error on every node', async () => {
     const { clock, fw2, fw3 } = await watching();
     fw2.node.kernel.changed(reply);
     await clock.advance(6_000);
@@ -53,6 +53,13 @@ describe('asymmetric paths without the key', () => {
       'error Traffic is asymmetric: requests pass fw1 and their replies reach fw2, but replication.asymmetric is not set. Example: tcp 192.168.0.3:40000 to 192.168.1.3:22.',
     ]);
     expect(fw3.health.summary).toMatch(/New sessions fail on asymmetric paths\.$/);
+  });
+
+  it('are an error until five minutes after the last reply', { tags: ['long'] }, async () => {
+    const { clock, fw2, fw3 } = await watching();
+    fw2.node.kernel.changed(reply);
+    await clock.advance(6_000);
+    expect(fw3.codes).toHaveLength(1);
     await clock.advance(300_000);
     expect(fw3.codes).toEqual([]);
   });

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { SnapshotMeta } from '../../../src/core/types.ts';
 import type { FileSnapshotStore } from '../../../src/storage/index.ts';
+import { bySize } from '../../size.ts';
 import { CrashDisk, type CrashMode } from './crash-disk.ts';
 import { seededRandom } from './random.ts';
 import {
@@ -70,7 +71,7 @@ async function callsOfOneLife(): Promise<number> {
 }
 
 describe('T5: a crash between any two steps on the disk', () => {
-  it.each<CrashMode>(['process', 'prefix', 'sectors'])(
+  it.each(bySize<CrashMode[]>({ gate: ['sectors'], long: ['process', 'prefix', 'sectors'] }))(
     'leaves the old or the new snapshot, whole, never neither (%s)',
     async (mode) => {
       const calls = await callsOfOneLife();

@@ -209,7 +209,9 @@ describe('a damaged directory', () => {
   });
 });
 
-it('one flipped bit in what was received in part never becomes a part of the state', async () => {
+it('one flipped bit in what was received in part never becomes a part of the state', {
+  tags: ['long'],
+}, async () => {
   const disk = await diskWith(false);
   const offsets = new Set<number>();
   const complete = async (store: FileSnapshotStore): Promise<void> => {

@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { SegmentLogStore } from '../../../src/storage/index.ts';
 import { appendBatch, textEntries } from '../../../src/testing/log-store-contract.ts';
+import { bySize } from '../../size.ts';
 import { CrashDisk, type CrashMode } from './crash-disk.ts';
 import { storeOn as logOn } from './log-image.ts';
 import { seededRandom } from './random.ts';
@@ -33,7 +34,7 @@ async function callsOfOneLife(): Promise<number> {
   return disk.calls;
 }
 
-it.each<CrashMode>(['process', 'prefix', 'sectors'])(
+it.each(bySize<CrashMode[]>({ gate: ['sectors'], long: ['process', 'prefix', 'sectors'] }))(
   'B22 T5: a crash between any two steps of snapshot and log leaves no gap between them (%s)',
   async (mode) => {
     const calls = await callsOfOneLife();

@@ -72,7 +72,9 @@ describe('rule L3, what a damaged log means', () => {
     }
   });
 
-  it('L3: a group that was written up to any byte is whole or is cut with the torn mark', async () => {
+  it('L3: a group that was written up to any byte is whole or is cut with the torn mark', {
+    tags: ['long'],
+  }, async () => {
     for (let cut = body + 1; cut < end; cut++) {
       const disk = await twoGroups();
       const image = disk.images().get(segment(1))!.fill(0, cut);

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Entry } from '../../../src/core/types.ts';
 import { StorageCorruptionError } from '../../../src/storage/index.ts';
-import { repetitions } from '../../size.ts';
+import { bySize, repetitions } from '../../size.ts';
 import { CrashDisk } from './crash-disk.ts';
 import {
   copyOf,
@@ -53,15 +53,18 @@ function isGroupStart(image: Buffer, offset: number): boolean {
   return offset === pageBytes || image.subarray(magicAt, magicAt + 8).equals(footerMagic);
 }
 
+const allStates = [
+  { state: 'stopped in order', isClosed: true, compactTo: 0 },
+  { state: 'killed', isClosed: false, compactTo: 0 },
+  { state: 'compacted and stopped', isClosed: true, compactTo: 150 },
+];
+const states = bySize({ gate: allStates.slice(0, 1), long: allStates });
+
 /**
  * Rule L3 for every kind of damage: the whole content, an error that names the place, or the torn mark, with which the
  * member's vote counts for little until a leader has brought it level. Never a shorter log, a hole, an older term or vote.
  */
-describe.each([
-  { state: 'stopped in order', isClosed: true, compactTo: 0 },
-  { state: 'killed', isClosed: false, compactTo: 0 },
-  { state: 'compacted and stopped', isClosed: true, compactTo: 150 },
-])('the log of a member that was $state', ({ isClosed, compactTo }) => {
+describe.each(states)('the log of a member that was $state', ({ isClosed, compactTo }) => {
   const disk = new CrashDisk(random, () => Promise.resolve());
   const seen = { whole: 0, refused: 0, torn: 0 };
   let log: readonly Entry[] = [];

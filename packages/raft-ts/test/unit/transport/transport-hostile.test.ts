@@ -345,7 +345,9 @@ describe('random and mutated bytes', () => {
     peer.socket.destroy();
   });
 
-  it('as the answer of the accepting end never crash a dialling member', async () => {
+  it('as the answer of the accepting end never crash a dialling member', {
+    tags: ['long'],
+  }, async () => {
     const welcome = (lane: string): Buffer =>
       helloFrame({ lane, from: 'b', to: 'a', incarnation: '6'.repeat(32) }, FrameType.welcome);
     const answers = [

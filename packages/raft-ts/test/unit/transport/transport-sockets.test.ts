@@ -230,6 +230,7 @@ describe('TcpTransport between two members', () => {
     [', nor when the loop stands still meanwhile', 1000],
   ])(
     'does not give up a peer while a long frame is on its way over a slow link%s',
+    { tags: ['long'] },
     async (_, stallMs) => {
       const limits = { idleTimeoutMs: 800 };
       const [a, b] = [await alone('a', { limits }), await alone('b', { limits })];

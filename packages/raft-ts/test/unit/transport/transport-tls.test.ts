@@ -241,7 +241,9 @@ describe('TcpTransport with mutual TLS', () => {
 });
 
 describe('clients without a certificate', () => {
-  it('get few handshakes and fill no connection limit, so a member still connects', async () => {
+  it('get few handshakes and fill no connection limit, so a member still connects', {
+    tags: ['long'],
+  }, async () => {
     const a = await start('a', tlsOf('a'));
     const b = await start('b', tlsOf('b'));
     a.knows(b);
