@@ -35,13 +35,16 @@ describe('a firewall that returns', () => {
     }),
   );
 
+  // A pair's MASTER takes a new epoch when the quorum returns, which refuses the other claim. With a witness, only the deferral prevents it.
   it.each([
-    ['after a boot, and open in turn', true, 5_000],
-    ['after a boot, and open together', true, 0],
-    ['while it runs, and open in turn', false, 5_000],
-    ['while it runs, and open together', false, 0],
-  ])('leaves the MASTER alone if its ports block %s', (_, boots, gapMs) =>
-    onPathSite({}, async (paths) => {
+    ['after a boot beside a witness, and open in turn', true, 5_000, true],
+    ['after a boot beside a witness, and open together', true, 0, true],
+    ['after a boot, and open in turn', true, 5_000, false],
+    ['after a boot, and open together', true, 0, false],
+    ['while it runs, and open in turn', false, 5_000, false],
+    ['while it runs, and open together', false, 0, false],
+  ])('leaves the MASTER alone if its ports block %s', (_, boots, gapMs, hasWitness) =>
+    onPathSite({ hasWitness }, async (paths) => {
       const { world } = paths;
       const standby = paths.standbys[0]!;
       if (boots) standby.losePower();
@@ -123,17 +126,21 @@ describe('a MASTER that fails', () => {
     }),
   );
 
-  it('moves the traffic once while its port flaps, and gets it back a minute later', () =>
-    onPathSite(preferred, async (paths) => {
-      const { world, active } = paths;
-      for (let turn = 0; turn < 8; turn += 1) {
-        active.paths.ports.wan.isBlocked = turn % 2 === 0;
-        await world.sleep(5_000);
-      }
-      await world.sleep(50_000);
-      expect(paths.moves).toEqual(['fw2']);
-      await paths.within(10_000, 'the failback', () => paths.active === active);
-    }));
+  it(
+    'moves the traffic once while its port flaps, and gets it back a minute later',
+    { tags: ['long'] },
+    () =>
+      onPathSite(preferred, async (paths) => {
+        const { world, active } = paths;
+        for (let turn = 0; turn < 8; turn += 1) {
+          active.paths.ports.wan.isBlocked = turn % 2 === 0;
+          await world.sleep(5_000);
+        }
+        await world.sleep(50_000);
+        expect(paths.moves).toEqual(['fw2']);
+        await paths.within(10_000, 'the failback', () => paths.active === active);
+      }),
+  );
 
   it('hands over again after it had to take the traffic back as a last resort', () =>
     onPathSite({}, async (paths) => {
@@ -162,6 +169,7 @@ describe('a MASTER that fails', () => {
 describe('nothing moves or fails', () => {
   it.each(['silent gateway', 'dozing hosts'] as const)(
     'with a flapping fault for all: %s',
+    { tags: ['long'] },
     (name) =>
       onPathSite({}, async (paths) => {
         paths.site.networks.wan.packetRate = 50;
