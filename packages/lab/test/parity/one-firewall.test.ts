@@ -1,25 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { Random } from '../../../raft-ts/src/testing/random.ts';
-import { bySize, newSeedOr } from '../../../raft-ts/test/size.ts';
 import { plan, waitOwners } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { drawPath, special } from './drawn-paths.ts';
 import { contentsOf, drawSet } from './drawn-sets.ts';
-import { addZones, vipOf, zones } from './zones.ts';
+import { clusterSeeds, SEEDS_PER_CLUSTER } from './seeds.ts';
+import { addVips, addZones } from './zones.ts';
 
 // A plain firewall and a cluster get the same rules, commands and traffic. These are the intended differences, as in settings.md and routed-clusters.md:
 // 1. A change of a set takes a moment to reach the other firewalls.
 // 2. After a reload, the elements that were added at run time come back.
 // 3. Each firewall's counters count its own packets.
 // 4. A path that raftwall must learn loses its first packets.
-
-const SEEDS_PER_CLUSTER = 20;
-const { RAFTWALL_PARITY_SEED, RAFTWALL_PARITY_SEEDS } = process.env;
-const firstSeed = Number(
-  RAFTWALL_PARITY_SEED ?? newSeedOr(bySize({ gate: 1, long: 2 })) * SEEDS_PER_CLUSTER,
-);
-const seedCount = Number(RAFTWALL_PARITY_SEEDS ?? bySize({ gate: 20, long: 100, nightly: 300 }));
 
 const RULES = `flush ruleset
 table inet site {
@@ -88,11 +81,7 @@ async function expectNone(what, find, withinMs = 0) {
 async function compare(site, plain, cluster) {
   const { random, layout, sets, probes } = site;
   const [reference] = plain.firewalls;
-  await reference.namespace.ip(
-    ['lan', 'wan'].flatMap((zone) =>
-      [4, 6].map((it) => `address add ${vipOf(it, zone)} dev ${zones[zone].device}`),
-    ),
-  );
+  await addVips(reference);
   const sides = await Promise.all([plain, cluster].map((it) => build(it, site)));
   const onBoth = async (act) => differences(...(await Promise.all(sides.map(act))));
   const compareSets = async (when) => {
@@ -172,7 +161,7 @@ async function failOver(cluster, { fault }, hosts) {
   expect.soft(dead.filter((it) => !mayBeLost(it))).toEqual([]);
 }
 
-for (let seed = firstSeed; seed < firstSeed + seedCount; seed += SEEDS_PER_CLUSTER) {
+for (const seed of clusterSeeds) {
   const site = drawSite(seed);
   const { firewalls, steers, inside } = site.layout;
   const sections = {

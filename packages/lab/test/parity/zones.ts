@@ -1,4 +1,4 @@
-import type { Cluster } from '../../src/index.ts';
+import type { Cluster, Firewall } from '../../src/index.ts';
 import { LineProcess } from '../support/line-process.ts';
 
 /** Each zone has a client and a server. They stand for routers, and answer for all addresses of their networks. */
@@ -56,6 +56,15 @@ async function plugFirewall({ namespace, index, id }, wires, { isBridged }) {
       ),
     ]),
   ]);
+}
+
+/** The plain firewall has no keepalived. */
+export async function addVips({ namespace }: Firewall): Promise<void> {
+  await namespace.ip(
+    ['lan', 'wan'].flatMap((zone) =>
+      [4, 6].map((it) => `address add ${vipOf(it, zone)} dev ${zones[zone].device}`),
+    ),
+  );
 }
 
 /** Adds the DMZ and the six hosts to a cluster. */

@@ -27,7 +27,52 @@ async function probe({ name, from, to, port, udpBytes }) {
   return result;
 }
 
+/** The connections of `hold` and `knock` by name, and the names of those that have had an answer to a knock. */
+const lines = new Map();
+const passed = new Set();
+
+/** Opens the connection if it is new. */
+function lineOf({ name, from, to, port, udpBytes }) {
+  if (lines.has(name)) return lines.get(name);
+  const socket = udpBytes
+    ? udpFor(from).bind(0, from)
+    : connect({ host: to, port, localAddress: from });
+  const line = {
+    socket: socket.on('error', () => {}),
+    event: udpBytes ? 'message' : 'data',
+    send: () => (udpBytes ? socket.send('?', port, to) : socket.write('?')),
+  };
+  lines.set(name, line);
+  return line;
+}
+
+/** @returns whether it has opened */
+async function hold(connection) {
+  const { socket, event, send } = lineOf(connection);
+  const repeats = connection.udpBytes && setInterval(send, 500);
+  send();
+  const result = await answer(socket, event, 10_000);
+  clearInterval(repeats);
+  return result !== 'no answer';
+}
+
+function knock(connection) {
+  const { socket, event, send } = lineOf(connection);
+  if (socket.listenerCount(event) === 0) socket.on(event, () => passed.add(connection.name));
+  send();
+}
+
 const commands = {
+  /** Opens connections, which then stay idle. @returns the names of those without an answer */
+  async hold(connections) {
+    const isOpen = await Promise.all(connections.map(hold));
+    return connections.filter((_, at) => !isOpen[at]).map((it) => it.name);
+  },
+  /** Sends on each, and does not wait. @returns the names of all that have had an answer to an earlier knock */
+  knock(connections) {
+    for (const it of connections) knock(it);
+    return [...passed];
+  },
   async serve(places) {
     for (const { server, port } of places) {
       const tcp = createServer((it) =>
