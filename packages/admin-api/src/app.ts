@@ -25,6 +25,7 @@ import { addEventRoutes } from './routes/events.ts';
 import { addExpectationRoutes } from './routes/expectations.ts';
 import { addExplainRoutes } from './routes/explain.ts';
 import { addFlowEventRoutes } from './routes/flow-events.ts';
+import { addFlowOrderRoutes } from './routes/flow-orders.ts';
 import { addFlowRoutes } from './routes/flows.ts';
 import { addHealthRoutes } from './routes/health.ts';
 import { addMemberRoutes } from './routes/members.ts';
@@ -80,6 +81,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addMetricsRoutes(app, dependencies);
   addStatusRoutes(app, dependencies);
   addFlowRoutes(app, dependencies);
+  addFlowOrderRoutes(app, dependencies);
   addFlowEventRoutes(app, dependencies);
   addActivationRoutes(app, dependencies);
   addVerifyRoutes(app, dependencies);

@@ -38,6 +38,7 @@ export const PROBLEM_KINDS = {
   'setup-refused': { status: 409, title: 'The node cannot create or revoke the token' },
   'unknown-group': { status: 404, title: 'There is no such traffic group' },
   'not-active': { status: 409, title: 'The node is not the active node' },
+  incomplete: { status: 409, title: 'Some flows are unchanged' },
   'body-too-large': { status: 413, title: 'The body is too large' },
   'unsupported-media-type': { status: 415, title: 'Unsupported media type' },
   'invalid-settings': { status: 422, title: 'The settings are invalid' },

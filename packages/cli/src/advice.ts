@@ -29,6 +29,7 @@ export const ADVICE: Readonly<Record<ProblemCode, string>> = {
   'transfer-failed': 'Check with raftwall status that the target can take over, and try again.',
   'not-leader': 'Run the command on the leader, which raftwall status names.',
   'not-active': 'Run the command on the active node, which raftwall status names.',
+  incomplete: 'Repeat the command on each firewall that forwards, or use conntrack there.',
   'member-change-failed': 'Check raftwall members, and try again when the last change is complete.',
   'setup-refused': 'See operations/members.md and reference/manual-setup.md in the manual.',
   'body-too-large': 'Send a smaller request.',

@@ -395,7 +395,9 @@ function addFlows(add: Add, choose: Choose): void {
     .description('the same as `flows`')
     .action((_options, command: Command) => chooseListing(command.optsWithGlobals(), command));
   addGlobalOptions(listing.command('delete').allowExcessArguments(false))
-    .description('delete the flows that match the filters of `flows`; run it on the active node')
+    .description(
+      'delete the flows that match the filters of `flows`, replicated or not; run it on a firewall that forwards',
+    )
     .option('--all', 'select all flows; required without a filter')
     .action(({ all }: { all?: true }, command: Command) =>
       choose(deleteFlows(onlyFilters(command.optsWithGlobals()), all === true), command),
@@ -415,7 +417,7 @@ function addFlows(add: Add, choose: Choose): void {
     );
   addGlobalOptions(listing.command('mark <mark>').allowExcessArguments(false))
     .description(
-      'set the mark of the flows that match the filters of `flows`; run it on the active node',
+      'set the mark of the flows that match the filters of `flows`, replicated or not; run it on a firewall that forwards',
     )
     .option('--all', 'select all flows; required without a filter')
     .action((mark: string, { all }: { all?: true }, command: Command) =>

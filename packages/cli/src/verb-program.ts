@@ -17,14 +17,14 @@ export function createVerbProgram(): Command {
     .option('-t', 'no effect')
     .option(
       '-F [table]',
-      'on the active node, with --yes: delete all flows; on a standby: same as -c',
+      'on the MASTER or active node, with --yes: delete all flows; on a standby: same as -c',
     )
     .option(
       '-s [topic]',
       'statistics: ct, network, cache, runtime, link, queue, rsqueue, process or expect',
     )
     .option('-k', 'shut the daemon down gracefully, and wait until it has exited')
-    .option('--yes', 'confirm -F on the active node')
+    .option('--yes', 'confirm -F on the MASTER or active node')
     .option('-C <file>', "conntrackd's configuration file; ignored")
     .allowExcessArguments(false);
 }

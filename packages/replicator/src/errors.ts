@@ -63,6 +63,7 @@ export type RefusalCode =
   | 'not-active'
   | 'unknown-group'
   | 'invalid-settings'
+  | 'incomplete'
   | 'busy'
   | 'unsupported';
 

@@ -7,6 +7,7 @@ import type {
   Explanation,
   Failover,
   FlowEvent,
+  FlowOrderResult,
   FlowQuery,
   FlowView,
   KernelStatus,
@@ -250,27 +251,46 @@ export class AdminClient {
   }
 
   /** One flow by its key. */
-  async flow(key: string): Promise<FlowView> {
-    return (await this.#object({ path: pathOf(key) })) as unknown as FlowView;
+  async flow(
+    key: string,
+    { consistency }: Pick<ClientFlowQuery, 'consistency'> = {},
+  ): Promise<FlowView> {
+    const path = consistency ? `${pathOf(key)}?consistency=${consistency}` : pathOf(key);
+    return (await this.#object({ path })) as unknown as FlowView;
   }
 
-  /** Sets the mark of the flows that match, on the active node; resolves with how many. Without a condition it wants `all`. */
+  /** Sets the mark of the flows that match, on a firewall that forwards; resolves with how many. Without a condition it wants `all`. */
   async markFlows(
     query: ChangeQuery,
     mark: number,
     { all = false }: { readonly all?: boolean } = {},
   ): Promise<number> {
-    const path = changePath(query, { all, verb: '/mark' });
-    return Number((await this.#object({ method: 'POST', path, body: { mark } }))['marked']);
+    return (await this.orderFlows({ query, mark }, { all })).flows;
   }
 
-  /** Ends the flows that match, on the active node; resolves with how many. Without a condition it wants `all`. */
+  /** Ends the flows that match, on a firewall that forwards; resolves with how many. Without a condition it wants `all`. */
   async deleteFlows(
     query: ChangeQuery,
     { all = false }: { readonly all?: boolean } = {},
   ): Promise<number> {
-    const path = changePath(query, { all, verb: '' });
-    return Number((await this.#object({ method: 'DELETE', path }))['deleted']);
+    return (await this.orderFlows({ query }, { all })).flows;
+  }
+
+  /** `markFlows`, or without a mark `deleteFlows`, with the whole result. A daemon before release 0.5.0 reports only the count. */
+  async orderFlows(
+    { query, mark }: { readonly query: ChangeQuery; readonly mark?: number },
+    { all = false }: { readonly all?: boolean } = {},
+  ): Promise<FlowOrderResult> {
+    const request: ApiRequest =
+      mark === undefined
+        ? { method: 'DELETE', path: changePath(query, { all, verb: '' }) }
+        : { method: 'POST', path: changePath(query, { all, verb: '/mark' }), body: { mark } };
+    const { deleted, marked, skipped = 0, unconfirmed = [] } = await this.#object(request);
+    return {
+      flows: Number(deleted ?? marked),
+      skipped: Number(skipped),
+      unconfirmed: unconfirmed as string[],
+    };
   }
 
   /** Sets how many flows the table may hold, on all members; resolves when it holds. */

@@ -10,6 +10,7 @@ export type {
   Failover,
   FlowEvent,
   FlowExplanation,
+  FlowOrderResult,
   FlowQuery,
   FlowView,
   Health,

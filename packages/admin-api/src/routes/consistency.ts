@@ -5,7 +5,7 @@ import { Type } from '@sinclair/typebox';
 export const consistency = Type.Optional(
   Type.Union([Type.Literal('linearizable'), Type.Literal('local')], {
     description:
-      "`linearizable` (default) includes every change committed before the request, and returns 503 without a quorum. `local` reads this node's copy, which may be out of date.",
+      "`linearizable` (default) includes every change committed before the request, and returns 503 without a quorum. `local` reads this node's copy, which may be out of date. Without a quorum, a firewall that forwards reads flows from its kernel for `local`.",
   }),
 );
 
@@ -15,4 +15,13 @@ export async function settle(
   wanted: 'linearizable' | 'local' | undefined,
 ): Promise<void> {
   if (wanted !== 'local') await node.barrier();
+}
+
+/** The same for a read of flows, which also waits for those that the active node has yet to commit. */
+export async function settleFlows(
+  node: Pick<AdminPort, 'barrier' | 'waitForNewFlows'>,
+  wanted: 'linearizable' | 'local' | undefined,
+): Promise<void> {
+  await node.waitForNewFlows?.(wanted === 'local');
+  await settle(node, wanted);
 }

@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
 import type { AdminPort, FlowPage, FlowQuery, FlowView } from '@raftwall/replicator';
-import { type Static, Type } from '@sinclair/typebox';
+import { Type } from '@sinclair/typebox';
 import type { FastifyReply } from 'fastify';
 import { inTurns } from '../load/loop-share.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
-import { consistency, settle } from './consistency.ts';
+import { consistency, settleFlows } from './consistency.ts';
 import { checkConditions, conditions } from './flow-conditions.ts';
 import { cursorText, FIRST, parseCursor } from './flow-cursor.ts';
 import {
@@ -91,26 +91,11 @@ const CountQuerySchema = Type.Object(
   { additionalProperties: false },
 );
 
-const ChangeQuerySchema = Type.Object(
-  {
-    ...conditions,
-    all: Type.Optional(
-      Type.Literal(true, { description: 'Select all flows. Required without a filter.' }),
-    ),
-  },
-  { additionalProperties: false },
-);
-
-const MarkSchema = Type.Object(
-  { mark: Type.Integer({ minimum: 0, maximum: 0xffff_ffff }) },
-  { additionalProperties: false },
-);
-
-const OneSchema = Type.Object({ key: KeySchema });
+export const OneSchema = Type.Object({ key: KeySchema });
 
 const NDJSON = 'application/x-ndjson';
 
-/** `GET /v1/flows`: a JSON array, whole or by pages, or with `accept: application/x-ndjson` one flow a line; `DELETE /v1/flows`. */
+/** `GET /v1/flows`: a JSON array, whole or by pages, or with `accept: application/x-ndjson` one flow a line. */
 export function addFlowRoutes(app: App, context: RouteContext): void {
   const { node, turn } = context;
   const streams = new FlowStreams(context);
@@ -128,7 +113,7 @@ export function addFlowRoutes(app: App, context: RouteContext): void {
       checkConditions(query);
       const { cursor, consistency: wanted, ...listing } = query;
       const from = cursor === undefined ? null : parseCursor(cursor);
-      await settle(node, wanted);
+      await settleFlows(node, wanted);
       if (from !== null)
         return sendInTurns(reply, await findPage(reply, streams, { listing, from }), turn);
       const asLines = headers.accept?.includes(NDJSON) === true;
@@ -136,35 +121,8 @@ export function addFlowRoutes(app: App, context: RouteContext): void {
       return reply.type(asLines ? NDJSON : 'application/json').send(stream);
     },
   );
-  app.delete(
-    '/v1/flows',
-    {
-      config: { role: 'operator' },
-      schema: {
-        summary: 'Delete the flows that match (active node only)',
-        querystring: ChangeQuerySchema,
-        response: { 200: Type.Object({ deleted: Type.Integer() }) },
-      },
-    },
-    async ({ query }) => ({ deleted: await node.deleteFlows(checkedConditions(query)) }),
-  );
-  app.post(
-    '/v1/flows/mark',
-    {
-      config: { role: 'operator' },
-      schema: {
-        summary: 'Set the mark of the flows that match (active node only)',
-        querystring: ChangeQuerySchema,
-        body: MarkSchema,
-        response: { 200: Type.Object({ marked: Type.Integer() }) },
-      },
-    },
-    async ({ query, body }) => ({
-      marked: await node.markFlows(checkedConditions(query), body.mark),
-    }),
-  );
   addCountRoute(app, node, streams);
-  addOneFlowRoutes(app, node);
+  addOneFlowRoute(app, node);
 }
 
 /** `GET /v1/flows/count`. With a filter it walks the table, and counts as a listing. */
@@ -180,20 +138,17 @@ function addCountRoute(app: App, node: AdminPort, streams: FlowStreams): void {
     },
     async ({ query: { consistency: wanted, ...filters } }, reply) => {
       checkConditions(filters);
-      await settle(node, wanted);
-      if (Object.keys(filters).length === 0) return { count: node.status().flows };
+      await settleFlows(node, wanted);
+      const isWholeTable = Object.keys(filters).length === 0 && !node.listsKernel?.();
+      if (isWholeTable) return { count: node.status().flows };
       const stream = streams.open(filters, toCount);
       return reply.type('application/json').send(stream);
     },
   );
 }
 
-/** `GET` and `DELETE /v1/flows/KEY`, `POST /v1/flows/KEY/mark`. */
-function addOneFlowRoutes(app: App, node: AdminPort): void {
-  const find = async (key: string): Promise<FlowView> => {
-    for await (const [flow] of node.flows({ key }, 1)) if (flow !== undefined) return flow;
-    throw new ProblemError('unknown-flow', `There is no flow ${key}`);
-  };
+/** `GET /v1/flows/KEY`. */
+function addOneFlowRoute(app: App, node: AdminPort): void {
   app.get(
     '/v1/flows/:key',
     {
@@ -205,50 +160,16 @@ function addOneFlowRoutes(app: App, node: AdminPort): void {
       },
     },
     async ({ params, query }) => {
-      await settle(node, query.consistency);
-      return find(params.key);
-    },
-  );
-  app.delete(
-    '/v1/flows/:key',
-    {
-      config: { role: 'operator' },
-      schema: {
-        summary: 'Delete one flow (active node only)',
-        params: OneSchema,
-        response: { 200: Type.Object({ deleted: Type.Integer() }) },
-      },
-    },
-    async ({ params }) => {
-      await find(params.key);
-      return { deleted: await node.deleteFlows(params) };
-    },
-  );
-  app.post(
-    '/v1/flows/:key/mark',
-    {
-      config: { role: 'operator' },
-      schema: {
-        summary: 'Set the mark of one flow (active node only)',
-        params: OneSchema,
-        body: MarkSchema,
-        response: { 200: Type.Object({ marked: Type.Integer() }) },
-      },
-    },
-    async ({ params, body }) => {
-      await find(params.key);
-      return { marked: await node.markFlows(params, body.mark) };
+      await settleFlows(node, query.consistency);
+      return findFlow(node, params.key);
     },
   );
 }
 
-/** What a change of flows is restricted to. @throws {ProblemError} If to nothing, and nobody said so. */
-function checkedConditions({ all, ...query }: Static<typeof ChangeQuerySchema>): FlowQuery {
-  checkConditions(query);
-  if (Object.keys(query).length === 0 && all !== true) {
-    throw new ProblemError('bad-request', 'querystring needs a filter, or all=true');
-  }
-  return query;
+/** @throws {ProblemError} If there is none. */
+export async function findFlow(node: AdminPort, key: string): Promise<FlowView> {
+  for await (const [flow] of node.flows({ key }, 1)) if (flow !== undefined) return flow;
+  throw new ProblemError('unknown-flow', `There is no flow ${key}`);
 }
 
 /** Listings and pages that are being written; so many at the same time. */

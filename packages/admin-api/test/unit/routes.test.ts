@@ -620,7 +620,10 @@ describe('DELETE /v1/flows', () => {
 
   it('ends what matches, says how many, and is in the audit log', async () => {
     const log: unknown[] = [];
-    expect(await remove('?proto=udp', { log })).toEqual({ status: 200, body: { deleted: 1 } });
+    expect(await remove('?proto=udp', { log })).toEqual({
+      status: 200,
+      body: { deleted: 1, skipped: 0, unconfirmed: [] },
+    });
     expect(node.table).toHaveLength(1);
     await expect
       .poll(() => log)
@@ -631,7 +634,10 @@ describe('DELETE /v1/flows', () => {
     expect(await remove('')).toMatchObject({ status: 400 });
     expect(await remove('?all=false')).toMatchObject({ status: 400 });
     expect(node.table).toHaveLength(2);
-    expect(await remove('?all=true')).toEqual({ status: 200, body: { deleted: 2 } });
+    expect(await remove('?all=true')).toEqual({
+      status: 200,
+      body: { deleted: 2, skipped: 0, unconfirmed: [] },
+    });
   });
 
   it('is refused on a standby', async () => {

@@ -2,6 +2,7 @@ import {
   type AdminClient,
   type ChangeQuery,
   type ClientFlowQuery,
+  type FlowOrderResult,
   type FlowView,
   RefusedError,
 } from '@raftwall/admin-api/client';
@@ -50,50 +51,77 @@ export function countFlows(options: FlowFilterOptions): Run {
   };
 }
 
-/** Without a quorum, warns and reads this node's own table. */
+/** Without a quorum, warns and reads this node's own flows. */
 async function orLocally<T>(
-  { terminal }: CommandContext,
+  { terminal, client }: CommandContext,
   read: (consistency: Pick<ClientFlowQuery, 'consistency'>) => Promise<T>,
 ): Promise<T> {
   try {
     return await read({});
   } catch (error) {
     if (!(error instanceof RefusedError) || error.problem !== 'no-quorum') throw error;
-    terminal.err(
-      `raftwall: ${error.message}\nraftwall: showing this node's flows, which may be out of date\n`,
-    );
+    const { quorum, vrrp } = await client.status();
+    const source =
+      !quorum && vrrp?.state === 'MASTER'
+        ? "this node's flows, as its kernel has them"
+        : "this node's flows, which may be out of date";
+    terminal.err(`raftwall: ${error.message}\nraftwall: showing ${source}\n`);
     return await read({ consistency: 'local' });
   }
 }
 
 function oneFlow(key: string): Run {
-  return async ({ client, terminal, json }) => {
-    const flow = await client.flow(key);
+  return async (context) => {
+    const { client, terminal, json } = context;
+    const flow = await orLocally(context, (consistency) => client.flow(key, consistency));
     await terminal.out(`${json ? JSON.stringify(flow) : flowLine(flow)}\n`);
     return EXIT.done;
   };
 }
 
-/** `flows mark MARK`: sets the mark of what matches, on the active node. */
+/** `flows mark MARK`: sets the mark of the matching flows. */
 export function markFlows(text: string, options: FlowFilterOptions, all: boolean): Run {
   const mark = wholeNumber('the mark', text);
   if (mark > 0xffff_ffff) throw new UsageError(`the mark ${text} has more than 32 bits`);
   const query = changeQueryOf('mark', options, all);
-  return async ({ client, terminal, json }) => {
-    const marked = await client.markFlows(query, mark, { all });
-    await terminal.out(json ? jsonText({ marked }) : `${marked} flows marked\n`);
+  return async (context) => {
+    const result = await context.client.orderFlows({ query, mark }, { all });
+    await printResult(context, 'marked', result, query);
     return EXIT.done;
   };
 }
 
-/** `flows delete`: ends what matches, on the active node. */
+/** `flows delete`: ends the matching flows. */
 export function deleteFlows(options: FlowFilterOptions, all: boolean): Run {
   const query = changeQueryOf('delete', options, all);
-  return async ({ client, terminal, json }) => {
-    const deleted = await client.deleteFlows(query, { all });
-    await terminal.out(json ? jsonText({ deleted }) : `${deleted} flows deleted\n`);
+  return async (context) => {
+    const result = await context.client.orderFlows({ query }, { all });
+    await printResult(context, 'deleted', result, query);
     return EXIT.done;
   };
+}
+
+async function printResult(
+  { terminal, json }: CommandContext,
+  verb: 'deleted' | 'marked',
+  { flows: count, skipped, unconfirmed }: FlowOrderResult,
+  query: ChangeQuery,
+): Promise<void> {
+  await terminal.out(
+    json ? jsonText({ [verb]: count, skipped, unconfirmed }) : `${count} flows ${verb}\n`,
+  );
+  if (unconfirmed.length > 0) terminal.err(unconfirmedText(unconfirmed));
+  // Without a filter, the member links always match.
+  if (skipped > 0 && Object.keys(query).length > 0) {
+    const command = verb === 'deleted' ? 'conntrack -D' : 'conntrack -U';
+    terminal.err(
+      `raftwall: ${skipped} matching connections start or end on a firewall, and were not ${verb}. Use ${command} for those.\n`,
+    );
+  }
+}
+
+export function unconfirmedText(members: readonly string[]): string {
+  return `raftwall: not confirmed by ${members.join(', ')}. If the traffic moves to such a firewall before it is in sync, repeat the command there.\n`;
 }
 
 /** `flows limit COUNT`: how many flows the table may hold, on all members. */

@@ -1,3 +1,4 @@
+import type { NodeStatus } from '@raftwall/admin-api/client';
 import type { CommandContext, Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
@@ -7,7 +8,7 @@ import { expectationXml, flowXml } from '../output/flow-xml.ts';
 import type { Statistics } from '../output/statistics.ts';
 import { jsonText } from '../output/table.ts';
 import { printExpectations } from './expectations.ts';
-import { printFlows } from './flows.ts';
+import { printFlows, unconfirmedText } from './flows.ts';
 import { shutDown } from './shutdown.ts';
 import { showStatistics } from './statistics.ts';
 
@@ -104,13 +105,14 @@ function reconcile(verb: Verb, table: string): Run {
   };
 }
 
-/** The active node's kernel is the truth: what is flushed there ends everywhere. Elsewhere the table says what the kernel has. */
+/** A flush of the MASTER deletes the flows everywhere. A standby's kernel follows the table. */
 function flush(table: string, isSure: boolean): Run {
   checkParameter('F', table, CONNTRACK);
   return async (context) => {
     const { client, terminal } = context;
-    const { node, active } = await client.status();
-    if (node !== active) {
+    const status = await client.status();
+    const { node } = status;
+    if (!isInCharge(status)) {
       terminal.err(
         `raftwall: ${node} is not the active node: its kernel is resynced from the replicated table\n`,
       );
@@ -118,14 +120,23 @@ function flush(table: string, isSure: boolean): Run {
     }
     if (!isSure) {
       throw new CommandError(
-        `-F on ${node}, the active node, deletes every flow in the cluster`,
+        `-F on ${node}, which forwards traffic, deletes every flow in the cluster`,
         'To confirm, add --yes.',
       );
     }
-    const deleted = await client.deleteFlows({}, { all: true });
-    terminal.err(`raftwall: ${deleted} flows deleted on all members\n`);
+    const { flows, unconfirmed } = await client.orderFlows({ query: {} }, { all: true });
+    const isConfirmed = unconfirmed.length === 0;
+    terminal.err(`raftwall: ${flows} flows deleted on ${isConfirmed ? 'all members' : node}\n`);
+    if (!isConfirmed) terminal.err(unconfirmedText(unconfirmed));
     return EXIT.done;
   };
+}
+
+/** Whether the node's kernel decides about the flows of a traffic group. Without VRRP and a quorum, each firewall is on its own. */
+function isInCharge({ node, active, vrrp, groups, quorum, witness }: NodeStatus): boolean {
+  if (node === active || vrrp?.state === 'MASTER') return true;
+  if (vrrp === null && !quorum) return !witness;
+  return groups.slice(1).some((it) => it.active === node || it.local?.vrrp?.state === 'MASTER');
 }
 
 /** As in conntrackd, a topic may be abbreviated, and `multicast` is the old name of `link`. */

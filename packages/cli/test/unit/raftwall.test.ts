@@ -15,7 +15,9 @@ import {
   sampleStatus,
   silentReport,
 } from '../../../admin-api/test/fixtures/fake-node.ts';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { flowLine } from '../../src/output/flow-line.ts';
+import { runMain } from '../support/run-main.ts';
 
 // Processes and schema compilers start slowly on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
@@ -75,7 +77,13 @@ function collect(child: ChildProcess): Promise<Ended> {
 
 const start = (...args: string[]) =>
   spawn(BIN, args, { cwd: '/', env: { ...process.env, RAFTWALL_SOCKET: socket } });
-const raftwall = (...args: string[]) => collect(start(...args));
+
+/** The gate starts a process only for `status`, for which the executable has a path of its own. */
+async function raftwall(...args: string[]): Promise<Ended> {
+  if (bySize({ gate: args.includes('status'), long: true })) return collect(start(...args));
+  const { code, out, err } = await runMain(socket, args);
+  return { code, stdout: out, stderr: err };
+}
 
 describe('status', () => {
   it('is a compact table for people', async () => {
@@ -650,13 +658,33 @@ describe('-F', () => {
     expect(node.table).toEqual([]);
   });
 
+  it('works on a MASTER that is not active, and names the members that have not confirmed', async (test) => {
+    test.onTestFinished(() => void Object.assign(node, { orderFlows: undefined }));
+    node.current = sampleStatus({ active: 'fw2', quorum: false });
+    Object.assign(node, {
+      orderFlows: async () => ({ flows: 2, skipped: 1, unconfirmed: ['fw2'] }),
+    });
+    expect(await raftwall('-F', '--yes')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('2 flows deleted on fw1\nraftwall: not confirmed by fw2.'),
+    });
+    expect(await raftwall('flows', 'delete', '--proto', 'tcp')).toEqual({
+      code: 0,
+      stdout: '2 flows deleted\n',
+      stderr: expect.stringMatching(/not confirmed by fw2.*\n.*1 matching .* Use conntrack -D/),
+    });
+  });
+
   it('may be consented to before it is said', async () => {
     expect(await raftwall('--yes', '-F')).toMatchObject({ code: 0 });
     expect(node.table).toEqual([]);
   });
 
   it('elsewhere brings the kernel level with the table, and ends nothing', async () => {
-    node.current = sampleStatus({ active: 'fw2' });
+    node.current = sampleStatus({
+      active: 'fw2',
+      vrrp: { ...node.current.vrrp!, state: 'BACKUP' },
+    });
     expect(await raftwall('-F', '--yes')).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('fw1 is not the active node'),

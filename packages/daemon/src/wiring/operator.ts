@@ -157,6 +157,7 @@ export class OperatorParts {
     stops.push(async () => judge?.stop());
     const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
       comparison,
+      documents,
       sharedState: () => ({ ...shared.status, ...joinGate.status }),
       verifySets: (members) => shared.sets.verify(members),
       watchTraffic: judge && ((target, group) => judge.watch(target, group)),

@@ -190,6 +190,8 @@ api: { socket: ${socket} }
     await expect.poll(status, waitMs).toMatchObject({ flows: 2 });
     expect(JSON.parse(await send(socket, 'DELETE', '/v1/flows?sport=1000'))).toEqual({
       deleted: 1,
+      skipped: 0,
+      unconfirmed: [],
     });
     await expect.poll(status, waitMs).toMatchObject({ flows: 1 });
     const left = ip('netns', 'exec', namespace, 'conntrack', '-L', '-p', 'tcp');

@@ -318,8 +318,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     const { operations } = command;
     const { table, counters } = this.#dependencies;
     try {
-      this.#notes = new BatchNotes(command.generations);
-      if (command.revoked) this.#notes.findRevoked(command.revoked, table);
+      this.#notes = new BatchNotes(command.generations, command.revoked);
       if (command.closed) this.#dependencies.listener.onFlowsClosed?.(command.closed);
       const counts = table.apply(operations, this.#observer);
       counters.operationsApplied.create += counts.created + counts.replaced;
@@ -379,7 +378,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     const { table, listener } = this.#dependencies;
     if (change === 'deleted') {
       table.read(slot, this.#flow, this.#begunMs);
-      listener.onFlowRemoved(this.#flow, this.#notes?.revoked.delete(slot));
+      listener.onFlowRemoved(this.#flow, this.#notes?.takeRevoked(this.#flow));
       return;
     }
     // A standby does not inject a touch, so its resync must not take the row for newer than the dump.

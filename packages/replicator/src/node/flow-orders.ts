@@ -1,61 +1,67 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
-import { RefusalError } from '../errors.ts';
+import { notForwarding } from '../operator/admin/cluster-orders.ts';
 import { Verdict } from '../path/peer-message.ts';
 import { Reason } from '../path/plan-facts.ts';
 import type { Firewall } from './firewall.ts';
+import type { TrafficGroup } from './group.ts';
+
+/** Whether this kernel decides about the group's flows. With a quorum, a standby that forwards leaves that to the active node. */
+export function isInCharge({ applier, activity, parts }: TrafficGroup): boolean {
+  if (applier.mode === 'active' || activity.mastering) return true;
+  return !parts.consensus.status().quorum && parts.isForwarding();
+}
 
 /**
- * What a person wants to become of flows (rule K16). Only where the kernel is the truth: it is done in this kernel, and goes from
- * there by the log into the table and the other kernels, as if it had happened by itself. (The kernel does not echo what a node
- * does itself.)
+ * Deletes or marks some hundred flows of the groups that this firewall is in charge of, and leaves the others alone.
+ *
+ * @returns how many of them the kernel had
+ * @throws {RefusalError} If there is no such group.
  */
-export class FlowOrders {
-  readonly #firewall: Firewall | null;
+export async function orderFlows(
+  firewall: Firewall | null,
+  flows: readonly FlowFields[],
+  mark?: number,
+): Promise<number> {
+  const groups = firewall?.groups.filter(isInCharge) ?? [];
+  if (firewall === null || groups.length === 0) throw notForwarding();
+  const own = flows.filter((flow) => groups.some(({ domain }) => domain.contains(flow)));
+  const verdicts = await writeOrder(firewall, own, mark);
+  await firewall.restore?.saved.flush();
+  return verdicts.filter((it) => it === Verdict.taken).length;
+}
 
-  /** @param firewall null on a witness */
-  constructor(firewall: Firewall | null) {
-    this.#firewall = firewall;
-  }
-
-  /**
-   * Ends flows.
-   * @param flows At most some hundred: one send.
-   * @returns How many of them this kernel had; those of groups in which another node is active are left alone.
-   * @throws {RefusalError} `not-active` if this node is active in no group.
-   */
-  delete(flows: readonly FlowFields[]): Promise<number> {
-    return this.#carryOut(flows, Reason.delete);
-  }
-
-  /** Sets the mark that each of the flows carries, and nothing else; else as `delete`. */
-  mark(flows: readonly FlowFields[], mark: number): Promise<number> {
+/**
+ * Changes one page of flows in the kernel. That sends no events for the node's own writes, so capture is informed here.
+ *
+ * @param mark Without one, the flows are deleted.
+ * @returns a verdict or a negative errno for each
+ */
+export async function writeOrder(
+  firewall: Firewall,
+  flows: readonly FlowFields[],
+  mark?: number,
+): Promise<Int32Array> {
+  if (mark !== undefined) {
     for (const flow of flows) {
       flow.mark = mark;
       flow.attributes = FlowAttribute.mark;
     }
-    return this.#carryOut(flows, Reason.mark);
   }
-
-  async #carryOut(flows: readonly FlowFields[], reason: number): Promise<number> {
-    if (this.#firewall === null) {
-      const message = 'a witness carries no flows; they are changed on the active node';
-      throw new RefusalError('not-active', message);
+  const reason = mark === undefined ? Reason.delete : Reason.mark;
+  const verdicts = await firewall.context.kernel.order(reason, flows);
+  const groups = firewall.groups.filter(isInCharge);
+  for (const [at, flow] of flows.entries()) {
+    const group = firewall.groupOfFlow(flow);
+    if (group === undefined || !groups.includes(group)) continue;
+    const { capture, domain, revoked } = group.parts;
+    if (reason === Reason.mark) {
+      if (verdicts[at] === Verdict.taken) capture.marked(flow);
+    } else if (verdicts[at]! >= 0) {
+      // A flow that the kernel lacks has ended too.
+      capture.deleted(flow);
+      if (domain.contains(flow)) revoked.add(flow);
     }
-    const { kernel } = this.#firewall.context;
-    const groups = this.#firewall.groups.filter(({ applier }) => applier.mode === 'active');
-    if (groups.length === 0) {
-      throw new RefusalError('not-active', 'flows are changed on the active node');
-    }
-    const own = flows.filter((flow) => groups.some(({ domain }) => domain.contains(flow)));
-    if (own.length === 0) return 0;
-    const verdicts = await kernel.order(reason, own);
-    for (const [at, flow] of own.entries()) {
-      const capture = groups.find(({ domain }) => domain.contains(flow))?.parts.capture;
-      // One that the kernel lacks has ended too.
-      if (reason === Reason.delete && verdicts[at]! >= 0) capture?.deleted(flow);
-      else if (verdicts[at] === Verdict.taken && capture?.running) capture.adopt(flow);
-    }
-    for (const { parts } of groups) parts.capture.flush();
-    return verdicts.filter((it) => it === Verdict.taken).length;
   }
+  for (const { parts } of groups) parts.capture.flush();
+  return verdicts;
 }

@@ -22,6 +22,7 @@ import type { Capture } from '../table/capture/capture.ts';
 import { DifferenceList } from '../table/resync/difference-list.ts';
 import type { ReplicatorDependencies } from './dependencies.ts';
 import { Firewall } from './firewall.ts';
+import { FirewallFlows } from './firewall-flows.ts';
 import type { TrafficGroup } from './group.ts';
 
 /** The parts that a node has once, however many traffic groups there are. */
@@ -29,6 +30,7 @@ export interface NodeParts {
   readonly consensus: Consensus;
   /** null on a witness. */
   readonly firewall: Firewall | null;
+  readonly flows: FirewallFlows | null;
   readonly digestWatch: DigestWatch;
   readonly verification: Verification;
   readonly survey: Survey;
@@ -82,6 +84,7 @@ export function makeNodeParts(
   const hurry = (): void => firewall?.context.kernel.hurry();
   return {
     ...{ consensus, firewall, questions, rollCall, announcer, preparation },
+    flows: firewall && new FirewallFlows(firewall),
     featureAgreement: new FeatureAgreement({ node }, context),
     joinProgress: new JoinProgress(context),
     leadershipWatch: new LeadershipWatch({ node }, context),

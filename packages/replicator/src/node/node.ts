@@ -17,8 +17,9 @@ import { FlowFeed } from '../operator/admin/flow-feed.ts';
 import { CoverageBoard } from '../operator/checks/coverage-board.ts';
 import { type NodeOptions, readinessDefaults, type VrrpMode } from '../options.ts';
 import type { Consensus, Outcome } from '../ports.ts';
-import { Alarm, nextBeatMs, pause, readEvents, Tasks } from '../tasks.ts';
-import { FlowOrders } from './flow-orders.ts';
+import { commitCaptured } from '../table/capture/settle.ts';
+import { Alarm, nextBeatMs, pause, Tasks } from '../tasks.ts';
+import { orderFlows } from './flow-orders.ts';
 import type { TrafficGroup } from './group.ts';
 import { kernelSideOf } from './kernel-side.ts';
 import { type FirewallSetup, makeNodeParts, type NodeParts } from './node-parts.ts';
@@ -110,6 +111,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   /** Hands traffic and leadership over before the daemon exits. */
   async leave(): Promise<void> {
     await this.parts.departure.leave();
+    await this.parts.firewall?.restore?.saved.leave();
     await this.parts.firewall?.restore?.stamps.flush();
   }
 
@@ -143,18 +145,17 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
 
   /** Resolves when the table has the flows that this kernel has now, or after a second. */
   async settle(): Promise<void> {
-    for (const group of this.groups.filter((it) => it.isActive)) {
-      await readEvents(group.parts.kernel, this.dependencies.clock);
-      if (group.parts.capture.window.uncommitted > 0) await group.settle();
-    }
+    const { settleMs } = this.options.activity;
+    const active = this.groups.filter(({ isActive }) => isActive);
+    await Promise.all(active.map(({ parts }) => commitCaptured(parts, settleMs)));
   }
 
   deleteFlows(flows: readonly FlowFields[] = []): Promise<number> {
-    return new FlowOrders(this.parts.firewall).delete(flows);
+    return orderFlows(this.parts.firewall, flows);
   }
 
   markFlows(flows: readonly FlowFields[] = [], mark = 0): Promise<number> {
-    return new FlowOrders(this.parts.firewall).mark(flows, mark);
+    return orderFlows(this.parts.firewall, flows, mark);
   }
 
   /** A full resync. keepalived's notify script may ask for it during a promotion, so that is waited for. */
@@ -282,10 +283,10 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     this.parts.firewall?.groupOfRow(slot)?.parts.changes.flowTouched(slot);
   }
 
-  onFlowChanged(slot: number, change: 'created' | 'replaced' | 'updated', source = ''): void {
+  onFlowChanged(slot: number, change: 'created' | 'replaced' | 'updated', _source = ''): void {
     this.flowFeed.noteChanged(slot, change);
     const group = this.parts.firewall?.groupOfRow(slot);
-    group?.parts.changes.flowChanged(slot, change === 'replaced', source);
+    group?.parts.changes.flowChanged(slot, change === 'replaced');
     if (change !== 'updated') group?.parts.expectations.onFlowCreated(slot);
   }
 
@@ -299,13 +300,17 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     this.parts.firewall?.groupOfFlow(flow)?.parts.changes.flowRemoved(flow, isRevoked);
   }
 
-  onExpectation(expectation: ExpectationFields, change: 'expected' | 'gone', source: string): void {
+  onExpectation(
+    expectation: ExpectationFields,
+    change: 'expected' | 'gone',
+    _source: string,
+  ): void {
     const at = this.selectors.indexOfKey(this.dependencies.table, expectation.master);
     const parts = this.groups[at]?.parts;
     if (change === 'expected') parts?.expectations.onLogged(expectation);
     // On a steering owner this is the echo of its own event, and the next registration may be in the kernel by now.
     else if (isPermanent(expectation) && parts?.ownerChanges.carries(expectation.master)) return;
-    parts?.changes.expectationChanged(expectation, change, source);
+    parts?.changes.expectationChanged(expectation, change);
   }
 
   onApplied(index: number): void {

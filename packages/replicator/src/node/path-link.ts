@@ -62,12 +62,13 @@ export class PathLink {
   }
 
   /** Call it before the batch's rows are written to the kernel. */
-  onBatch({ operations, generations, closed }: BatchCommand, index: number): void {
+  onBatch({ operations, generations, revoked, closed }: BatchCommand, index: number): void {
     this.#index = index;
     // They are views on the log's buffer, all of which a thread would get.
     const copies = {
       operations: new Uint8Array(operations),
       generations: generations && new Uint8Array(generations),
+      revoked: revoked && new Uint8Array(revoked),
       closed: closed && new Uint8Array(closed),
     };
     this.#context.path.post({ kind: 'commit', index, ...copies });

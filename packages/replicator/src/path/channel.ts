@@ -20,6 +20,8 @@ export interface GroupSettings {
   readonly wasMaster?: boolean;
   /** This kernel has been authoritative since before the daemon started, so the flows of that time that it lacks have closed. */
   readonly hasResumed?: boolean;
+  /** It is MASTER, and no standby forwards the group's packets. */
+  readonly isOnlyForwarder?: boolean;
   /** How many losses of events a resync has made up for. */
   readonly resyncedLosses?: number;
   readonly isTableFull: boolean;
@@ -67,8 +69,12 @@ export interface Commit {
   readonly operations?: Uint8Array;
   /** Absent if the active node runs a release before 0.3.0. */
   readonly generations?: Uint8Array | undefined;
+  readonly revoked?: Uint8Array | undefined;
   readonly closed?: Uint8Array | undefined;
 }
+
+/** A flow's key as text, and whether it is revoked from now on. */
+export type KeyChange = readonly [key: string, isRevoked: boolean];
 
 export type ToPath =
   | (PathRequest & { readonly id: number })
@@ -77,6 +83,7 @@ export type ToPath =
   /** @deprecated Only a node of release 0.3.0 sends these two. They are ignored. */
   | { readonly kind: 'adopt'; readonly operations: Uint8Array }
   | { readonly kind: 'share'; readonly records: Uint8Array }
+  | { readonly kind: 'revoked'; readonly changes: readonly KeyChange[] }
   | { readonly kind: 'restored'; readonly index: number }
   | { readonly kind: 'settings'; readonly settings: PathSettings }
   | { readonly kind: 'addresses'; readonly group: number; readonly roles: AddressRoles }

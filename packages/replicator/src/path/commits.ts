@@ -72,12 +72,12 @@ export class Commits {
     });
   }
 
-  apply({ index, operations, generations, closed }: Commit): void {
+  apply({ index, operations, generations, revoked, closed }: Commit): void {
     const context = this.#context;
     context.index = index;
     if (operations === undefined) return;
     const keys = new DataView(operations.buffer, operations.byteOffset, operations.length);
-    const [notes, resynced] = [new BatchNotes(generations), new Set<Pending>()];
+    const [notes, resynced] = [new BatchNotes(generations, revoked), new Set<Pending>()];
     for (const reader = this.#reader.reset(operations); reader.next(); ) {
       const { kind } = reader;
       if (kind > OperationKind.delete || kind === OperationKind.touch) continue;
@@ -92,7 +92,8 @@ export class Commits {
       if (kind === OperationKind.create || generation > 0)
         this.#onCreate(known, reader.fields, generation);
       else if (!known.isLogged) continue;
-      else if (kind === OperationKind.delete) this.#onDelete(known);
+      else if (kind === OperationKind.delete)
+        this.#onDelete(known, notes.takeRevoked(reader.fields));
       else this.#merge(known, reader.fields);
     }
     if (closed !== undefined) this.#applyClosed(closed, notes, resynced);
@@ -131,8 +132,9 @@ export class Commits {
   }
 
   /** An expiry is no close. If packets have used the flow here since, the active node gets it again. */
-  #onDelete(record: Pending): void {
+  #onDelete(record: Pending, isRevoked: boolean): void {
     const isUsed =
+      !isRevoked &&
       record.isLocal &&
       !record.isCovered &&
       (record.entry === 'present' || record.entry === 'partial');

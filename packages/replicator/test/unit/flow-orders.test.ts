@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Admin } from '../../src/operator/admin/admin.ts';
+import { Admins } from '../support/admins.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -16,7 +17,7 @@ const adminOf = (cluster: FakeCluster, id: string): Admin =>
 describe('deleting flows', () => {
   it('on the active node ends what matches in all tables and kernels, and nothing else', async () => {
     const cluster = await clusterWithFlows();
-    expect(await adminOf(cluster, 'fw1').deleteFlows({ sport: 7 })).toBe(1);
+    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ sport: 7 }))).toBe(1);
     await cluster.clock.advance(200);
     for (const id of ['fw1', 'fw2', 'fw3']) {
       const { flows } = await adminOf(cluster, id).flowPage({}, 0, 100);
@@ -31,7 +32,9 @@ describe('deleting flows', () => {
     const { kernel } = cluster.node('fw1');
     kernel.refuses = (verb, flow) =>
       verb === 'delete' ? (flow.originalL4 >>> 16 === 1 ? 2 : 1) : 0;
-    expect(await adminOf(cluster, 'fw1').deleteFlows({})).toBe(0);
+    await expect(new Admins(cluster).ask('fw1', (it) => it.deleteFlows({}))).rejects.toMatchObject({
+      code: 'incomplete',
+    });
     await cluster.clock.advance(200);
     const { flows } = await adminOf(cluster, 'fw2').flowPage({}, 0, 100);
     expect(flows).toHaveLength(19);
@@ -39,18 +42,22 @@ describe('deleting flows', () => {
 
   it('by protocol, which is a name or a number', async () => {
     const cluster = await clusterWithFlows();
-    expect(await adminOf(cluster, 'fw1').deleteFlows({ proto: '17' })).toBe(0);
-    expect(await adminOf(cluster, 'fw1').deleteFlows({ proto: '6', sport: 1 })).toBe(1);
-    expect(await adminOf(cluster, 'fw1').deleteFlows({ proto: 'TCP' })).toBe(19);
+    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ proto: '17' }))).toBe(0);
+    expect(
+      await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ proto: '6', sport: 1 })),
+    ).toBe(1);
+    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ proto: 'TCP' }))).toBe(19);
   });
 
   it('by key ends that one', async () => {
     const cluster = await clusterWithFlows();
     const admin = adminOf(cluster, 'fw1');
     const key = (await admin.flowPage({ sport: 3 }, 0, 1)).flows[0]!.key;
-    expect(await admin.deleteFlows({ key })).toBe(1);
-    expect(await admin.deleteFlows({ key: '02'.repeat(16) })).toBe(0);
-    expect(await admin.deleteFlows({ key: '02' })).toBe(0);
+    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ key }))).toBe(1);
+    expect(
+      await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ key: '02'.repeat(16) })),
+    ).toBe(0);
+    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ key: '02' }))).toBe(0);
     await cluster.clock.advance(200);
     const { flows } = await adminOf(cluster, 'fw2').flowPage({}, 0, 100);
     expect(flows).toHaveLength(19);
@@ -70,7 +77,9 @@ describe('marking flows', () => {
   it('K16 on the active node is intent: the mark is in all tables and kernels, and nothing else is changed', async () => {
     const cluster = await clusterWithFlows();
     const before = (await adminOf(cluster, 'fw2').flowPage({ sport: 7 }, 0, 1)).flows[0];
-    expect(await adminOf(cluster, 'fw1').markFlows({ sport: 7 }, 0xffff_ffff)).toBe(1);
+    expect(
+      await new Admins(cluster).ask('fw1', (it) => it.markFlows({ sport: 7 }, 0xffff_ffff)),
+    ).toBe(1);
     await cluster.clock.advance(200);
     for (const id of ['fw1', 'fw2', 'fw3']) {
       const { flows } = await adminOf(cluster, id).flowPage({ mark: 0xffff_ffff }, 0, 100);
@@ -84,7 +93,9 @@ describe('marking flows', () => {
     const cluster = await clusterWithFlows();
     cluster.node('fw1').kernel.refuses = (verb, flow) =>
       verb === 'mark' ? (flow.originalL4 >>> 16 === 1 ? 2 : 1) : 0;
-    expect(await adminOf(cluster, 'fw1').markFlows({}, 5)).toBe(0);
+    await expect(new Admins(cluster).ask('fw1', (it) => it.markFlows({}, 5))).rejects.toMatchObject(
+      { code: 'incomplete' },
+    );
     await cluster.clock.advance(200);
     expect((await adminOf(cluster, 'fw2').flowPage({ mark: 5 }, 0, 100)).flows).toEqual([]);
     expect((await adminOf(cluster, 'fw2').flowPage({}, 0, 100)).flows).toHaveLength(20);

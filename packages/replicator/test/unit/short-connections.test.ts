@@ -61,7 +61,7 @@ describe('a connection that closes before its commit', () => {
     fw1.kernel.changed(closed());
     await clock.advance(1_000);
     await new Promise(setImmediate);
-    expect(kinds).toEqual(['new', 'destroy']);
+    expect(kinds).toEqual(['new', 'update', 'destroy']);
   });
 
   it('is closed by the log if the direct message is lost', async () => {

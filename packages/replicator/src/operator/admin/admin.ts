@@ -14,6 +14,8 @@ import type {
   DrillRequest,
   ExpectationView,
   FlowEvent,
+  FlowOrder,
+  FlowOrderResult,
   FlowPage,
   FlowQuery,
   FlowView,
@@ -26,12 +28,17 @@ import { viewExpectation } from '../views/expectation-view.ts';
 import type { Failover } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
+import { ClusterOrders } from './cluster-orders.ts';
 import { Drill, type DrillDependencies, type FlowProbe, noProbe } from './drill.ts';
 import { Explainer } from './explainer.ts';
-import { FlowListing } from './flow-listing.ts';
+import { FlowListing, nextIteration } from './flow-listing.ts';
+import { firstKernelCursor, KernelListing } from './kernel-listing.ts';
 import { MemberChanges } from './member-changes.ts';
+import { NewestFlows } from './newest-flows.ts';
+import { OrderRelay } from './order-relay.ts';
 import { Owners } from './owners.ts';
-import { requireQuorum, throughLog } from './quorum.ts';
+import type { PeerDocuments } from './peer-documents.ts';
+import { isOnItsOwn, requireQuorum, throughLog } from './quorum.ts';
 import { RemovalDrain } from './removal-drain.ts';
 import { type HealthSources, StatusBoard } from './status-board.ts';
 import { Switchover, type SwitchoverOptions } from './switchover.ts';
@@ -39,6 +46,8 @@ import { Switchover, type SwitchoverOptions } from './switchover.ts';
 export type AdminOptions = SwitchoverOptions;
 
 interface AdminSources extends HealthSources, Pick<DrillDependencies, 'watchTraffic'> {
+  /** Without it, other members get an order only from the log, and none confirms it. */
+  readonly documents?: PeerDocuments;
   /** Stores whether the node is to start drained. */
   keepDrained?(isDrained: boolean): Promise<void>;
   verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
@@ -56,6 +65,9 @@ export class Admin implements AdminPort {
   readonly #options: AdminOptions;
   readonly #node: AdministeredNode;
   readonly #listing: FlowListing;
+  readonly #kernelListing: KernelListing | null;
+  readonly #newestFlows: NewestFlows;
+  readonly #orders: ClusterOrders;
   readonly #switchover: Switchover;
   readonly #drill: Drill;
   readonly #sources: AdminSources | undefined;
@@ -67,7 +79,7 @@ export class Admin implements AdminPort {
     options: AdminOptions,
     node: AdministeredNode,
     probe: FlowProbe = noProbe,
-    nextTurn?: () => Promise<void>,
+    nextTurn: () => Promise<void> = nextIteration,
     sources?: AdminSources,
   ) {
     this.board = new StatusBoard(options.vrrpMode, node, sources);
@@ -76,6 +88,9 @@ export class Admin implements AdminPort {
     this.#explainer = new Explainer(node, () => this.status());
     this.#sources = sources;
     this.#listing = new FlowListing(node, nextTurn);
+    this.#kernelListing = node.parts.flows && new KernelListing(node, node.parts.flows, nextTurn);
+    this.#newestFlows = new NewestFlows(node, sources?.documents);
+    this.#orders = new ClusterOrders(node, new OrderRelay(node, sources?.documents), this.#listing);
     this.#switchover = new Switchover(options, node, this.board);
     this.#removalDrain = new RemovalDrain(node);
     this.#memberChanges = new MemberChanges(options, node, sources);
@@ -99,22 +114,32 @@ export class Admin implements AdminPort {
     });
   }
 
+  waitForNewFlows(isLocal: boolean): Promise<void> {
+    return this.#newestFlows.wait(isLocal);
+  }
+
+  listsKernel(): boolean {
+    return isOnItsOwn(this.#node);
+  }
+
   flows(query: FlowQuery, pageSize: number): AsyncIterable<readonly FlowView[]> {
-    return this.#listing.pages(query, pageSize);
+    return this.#listingAt(0).pages(query, pageSize);
   }
 
   flowPage(query: FlowQuery, from: number, limit: number, signal?: AbortSignal): Promise<FlowPage> {
-    return this.#listing.page(query, from, limit, signal);
+    return this.#listingAt(from).page(query, from, limit, signal);
+  }
+
+  orderFlows(order: FlowOrder): Promise<FlowOrderResult> {
+    return this.#orders.run(order);
   }
 
   async deleteFlows(query: FlowQuery): Promise<number> {
-    await this.#node.settle?.();
-    return await this.#listing.forEach(query, (flows) => this.#node.deleteFlows(flows));
+    return (await this.orderFlows({ query })).flows;
   }
 
   async markFlows(query: FlowQuery, mark: number): Promise<number> {
-    await this.#node.settle?.();
-    return await this.#listing.forEach(query, (flows) => this.#node.markFlows(flows, mark));
+    return (await this.orderFlows({ query, mark })).flows;
   }
 
   async limitFlows(flowsMax: number): Promise<void> {
@@ -198,7 +223,7 @@ export class Admin implements AdminPort {
   }
 
   explain(query: FlowQuery): Promise<Explanation> {
-    return throughLog(this.#explainer.run(query));
+    return this.#explainer.run(query);
   }
 
   async survey(): Promise<SurveyReport> {
@@ -239,6 +264,12 @@ export class Admin implements AdminPort {
 
   recentEvents(): readonly NodeEvent[] {
     return this.#node.events.recent();
+  }
+
+  /** A listing goes on where it has begun, in the table or in the kernel. */
+  #listingAt(cursor: number): FlowListing | KernelListing {
+    const isOfKernel = cursor === 0 ? this.listsKernel() : cursor >= firstKernelCursor;
+    return isOfKernel && this.#kernelListing !== null ? this.#kernelListing : this.#listing;
   }
 
   /** That a leader is gone shows only after a while: what it did not answer, the next one is asked. */

@@ -17,6 +17,7 @@ import type { ProofParts } from '../proof/parts.ts';
 import type { Problem } from '../views/health.ts';
 import type { LocalGroupStatus, MemberTraffic, NodeStatus } from '../views/status.ts';
 import type { FlowFeed } from './flow-feed.ts';
+import type { LocalFlows } from './local-flows.ts';
 import type { PromotionTimes } from './promotion-times.ts';
 import type { TableNode } from './table-node.ts';
 
@@ -82,6 +83,8 @@ export interface AdministeredNode extends TableNode {
       readonly groups?: readonly AdministeredGroup[];
       readonly context?: { readonly steering: () => Steering | null };
     } | null;
+    /** null on a witness. */
+    readonly flows: LocalFlows | null;
     readonly verification: Verification;
     readonly survey: Survey;
     readonly questions: Questions;
@@ -96,7 +99,7 @@ export interface AdministeredNode extends TableNode {
   deleteFlows(flows: readonly FlowFields[]): Promise<number>;
   /** Sets the mark of flows of the table, which it writes into the cells; else as `deleteFlows`. */
   markFlows(flows: readonly FlowFields[], mark: number): Promise<number>;
-  /** Commits the newest flows of this kernel, so that an order finds them in the table. */
+  /** Commits the newest flows of this kernel, so that a reader finds them in the table. */
   settle?(): Promise<void>;
   reconcileNow(reason: string): Promise<void>;
   /** Carries nothing any more until `undrain`; resolves when another node does. Rejects with a `RefusalError`. */

@@ -14,7 +14,7 @@ import type { Explanation, FlowPath } from '../views/coverage.ts';
 import { compileQuery, viewFlow } from '../views/flow-view.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
-import { requireQuorum } from './quorum.ts';
+import { requireQuorum, throughLog } from './quorum.ts';
 
 /** How many flows one request explains. */
 export const explainLimits = { default: 20, max: 250 } as const;
@@ -22,7 +22,12 @@ export const explainLimits = { default: 20, max: 250 } as const;
 /** Each request costs a dump of the active kernel, so they run one at a time. */
 const requestsMax = 4;
 
-/** Asks the active nodes for the flows that match, and then all firewalls whether they have them. */
+type LimitedQuery = FlowQuery & { readonly limit: number };
+
+/**
+ * Asks the active nodes for the flows that match, and then all firewalls whether they have them. If that fails, a firewall that forwards
+ * answers from its own kernel.
+ */
 export class Explainer {
   readonly #node: AdministeredNode;
   readonly #status: () => NodeStatus;
@@ -53,10 +58,38 @@ export class Explainer {
       });
   }
 
-  async #explain(query: FlowQuery & { readonly limit: number }): Promise<Explanation> {
+  async #explain(query: LimitedQuery): Promise<Explanation> {
+    try {
+      return await throughLog(this.#askCluster(query));
+    } catch (error) {
+      const { flows } = this.#node.parts;
+      const isUnanswered = error instanceof RefusalError && error.code !== 'unsupported';
+      if (!isUnanswered || !flows?.groupsInCharge().length) throw error;
+      return this.#explainAlone(await flows.match(query));
+    }
+  }
+
+  /** No other kernel can be asked, so no flow is known to survive. */
+  #explainAlone({ count, flows, reasons }: Matches): Explanation {
+    const { node, members, health } = this.#status();
+    const { state } = this.#node.dependencies;
+    const alone = { members: [node], standbys: [], paths: new Map() };
+    return {
+      matched: count,
+      flows: unpackFlows(flows).map((flow, at) =>
+        survivalOf({ ...alone, flow: viewFlow(flow, node), reason: reasons[at] ?? null }, health!),
+      ),
+      unanswered: members
+        .map(({ id }) => id)
+        .filter((id) => id !== node && !isWitness(state.member(id))),
+      ...(health?.trial && { trial: true }),
+    };
+  }
+
+  async #askCluster(query: LimitedQuery): Promise<Explanation> {
     const { consensus, questions } = this.#node.parts;
     const { state } = this.#node.dependencies;
-    await requireQuorum(this.#node, 'explain needs a quorum');
+    await requireQuorum(this.#node, 'without a quorum, explain works only on the MASTER');
     const { members } = consensus.status();
     await requireAgreed(
       this.#node.dependencies,

@@ -1,4 +1,6 @@
 import { type FlowFields, FlowRecord, OperationReader } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
+import { isClosingTcp } from '../../flows/flow-progress.ts';
 import { Alarm } from '../../tasks.ts';
 import type { FlowEvent, FlowQuery } from '../views/admin-port.ts';
 import { compileQuery, viewFlow } from '../views/flow-view.ts';
@@ -28,6 +30,9 @@ export class FlowFeed {
   readonly #alarm: Alarm;
   readonly #watchers = new Set<Watcher>();
   readonly #flow = new FlowRecord();
+  readonly #established = new FlowRecord();
+  /** The rows that the watchers have last seen in a TCP handshake. */
+  readonly #openingSlots = new Set<number>();
   /** Of this turn of the loop; null before the first change in it that somebody wants. */
   #owners: Owners | null = null;
 
@@ -45,14 +50,21 @@ export class FlowFeed {
   watch(query: FlowQuery, listener: Listener): () => void {
     const watcher = { matches: compileQuery(query), listener, events: [], missed: 0 };
     this.#watchers.add(watcher);
-    return () => this.#watchers.delete(watcher);
+    return () => {
+      this.#watchers.delete(watcher);
+      if (this.#watchers.size === 0) this.#openingSlots.clear();
+    };
   }
 
   /** A row has come or was changed. */
   noteChanged(slot: number, change: 'created' | 'replaced' | 'updated'): void {
     if (this.#watchers.size === 0) return;
     this.#node.dependencies.table.read(slot, this.#flow);
-    this.#note(change === 'updated' ? 'update' : 'new', this.#flow);
+    const wasOpening = this.#openingSlots.delete(slot);
+    if (isOpeningTcp(this.#flow)) this.#openingSlots.add(slot);
+    if (change !== 'updated') this.#noteSinceHandshake('new', this.#flow);
+    else if (wasOpening) this.#noteSinceHandshake('update', this.#flow);
+    else this.#note('update', this.#flow);
   }
 
   /** A row is about to go. */
@@ -64,15 +76,28 @@ export class FlowFeed {
   noteClosed(creates: Uint8Array): void {
     if (this.#watchers.size === 0) return;
     for (const reader = new OperationReader(creates); reader.next(); ) {
-      this.#note('new', reader.fields);
+      this.#noteSinceHandshake('new', reader.fields);
       this.#note('destroy', reader.fields);
     }
   }
 
   /** The table was replaced by a snapshot: what changed by that is not told flow by flow. */
   noteRestored(): void {
+    this.#openingSlots.clear();
     const gap = { kind: 'gap', atMs: Date.now(), missed: null } as const;
     for (const { listener, events } of this.#watchers) listener([...events.splice(0), gap]);
+  }
+
+  /** A commit has only the last state. The kernel sets ASSURED when the handshake ends, so such a connection was ESTABLISHED before it closed. */
+  #noteSinceHandshake(kind: 'new' | 'update', flow: FlowFields): void {
+    if (!isClosingTcp(flow) || (flow.status & ConntrackStatus.assured) === 0) {
+      this.#note(kind, flow);
+      return;
+    }
+    this.#established.copyFrom(flow);
+    this.#established.tcpState = TcpState.established;
+    this.#note(kind, this.#established);
+    this.#note('update', flow);
   }
 
   #note(kind: 'new' | 'update' | 'destroy', flow: FlowFields): void {
@@ -105,4 +130,8 @@ export class FlowFeed {
       if (events.length > 0) this.#alarm.set(this.#node.dependencies.clock.nowMs() + pageMs);
     }
   }
+}
+
+function isOpeningTcp({ protocol, tcpState }: FlowFields): boolean {
+  return protocol === Protocol.tcp && tcpState < TcpState.established;
 }

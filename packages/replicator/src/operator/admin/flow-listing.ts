@@ -62,35 +62,28 @@ export class FlowListing {
     return { flows, next };
   }
 
-  /** Has something done to all flows that match, some hundred at a time; resolves with how many it was done to. */
-  async forEach(
-    query: FlowQuery,
-    carryOut: (flows: readonly FlowRecord[]) => Promise<number>,
-  ): Promise<number> {
+  /** Whether any row matches both the query and the test. */
+  async hasRow(query: FlowQuery, isWanted: (row: FlowRecord) => boolean): Promise<boolean> {
     const { table } = this.#node.dependencies;
     const matches = compileQuery(query);
-    // Refuses where there is nothing to do, too.
-    let done = await carryOut([]);
-    for (let cursor = 0; cursor >= 0; ) {
-      const flows: FlowRecord[] = [];
+    const row = new FlowRecord();
+    let isFound = false;
+    for (let cursor = 0; cursor >= 0 && !isFound; await this.#nextTurn()) {
       cursor = visitRows(table, query, { cursor, limit: sliceRows }, (slot) => {
-        const flow = new FlowRecord();
-        table.read(slot, flow);
-        if (matches(flow)) flows.push(flow);
+        table.read(slot, row);
+        isFound ||= matches(row) && isWanted(row);
       });
-      if (flows.length > 0) done += await carryOut(flows);
-      await this.#nextTurn();
     }
-    return done;
+    return isFound;
   }
 }
 
-function nextIteration(): Promise<void> {
+export function nextIteration(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
 /** Visits the rows that a query may be about, from a cursor on; returns where it goes on, -1 behind the last. */
-function visitRows(
+export function visitRows(
   table: FlowTable,
   { key }: FlowQuery,
   { cursor, limit }: { readonly cursor: number; readonly limit: number },

@@ -1,4 +1,5 @@
 import type { FlowFields, FlowKeyFields } from '@raftwall/flow-table';
+import { activeOf } from '../../role/state.ts';
 import type { TableNode } from './table-node.ts';
 
 /** Whose kernel is the truth about a flow: the active node of its traffic group, at the time this is made. */
@@ -7,10 +8,13 @@ export class Owners {
   /** In the order of the configured groups. */
   readonly #active: readonly (string | null)[];
 
-  constructor(node: TableNode) {
+  /** @param ownGroups those that this node forwards, whichever node the log names */
+  constructor(node: TableNode, ownGroups: readonly string[] = []) {
+    const { options, dependencies } = node;
     this.#node = node;
-    const groups = node.options.groups.map(({ name }) => node.dependencies.state.group(name));
-    this.#active = groups.map(({ released, node: active }) => (released ? null : active));
+    this.#active = options.groups.map(({ name }) =>
+      ownGroups.includes(name) ? options.node : activeOf(dependencies.state.group(name)),
+    );
   }
 
   /** @returns null if no group has the flow, or nobody is active for its group */

@@ -44,18 +44,29 @@ export class PeerDocuments {
 
   /** @returns null if the member lacks the document, or did not answer in time */
   async fetch(member: string, name: string, timeoutMs = 1_000): Promise<string | null> {
-    if (member === this.#node) return (await this.#read(name)) || null;
+    return (await this.request(member, name, timeoutMs)) || null;
+  }
+
+  /**
+   * @param isAwaited whether an answer may still come
+   * @returns an empty text if the member lacks the document, and null if it did not answer
+   */
+  async request(
+    member: string,
+    name: string,
+    timeoutMs: number,
+    isAwaited: () => boolean = () => true,
+  ): Promise<string | null> {
+    if (member === this.#node) return await this.#read(name);
     const id = randomUUID();
     this.#answers.set(id, null);
     if (this.#send(member, documentRequest, id, name)) {
-      await until(this.#dependencies.clock, () => this.#answers.get(id) !== null, {
-        timeoutMs,
-        lookMs: 5,
-      });
+      const isOver = (): boolean => this.#answers.get(id) !== null || !isAwaited();
+      await until(this.#dependencies.clock, isOver, { timeoutMs, lookMs: 5 });
     }
     const answer = this.#answers.get(id);
     this.#answers.delete(id);
-    return answer || null;
+    return answer ?? null;
   }
 
   async #read(name: string): Promise<string> {

@@ -24,3 +24,8 @@ export function throughLog<T>(asked: Promise<T>): Promise<T> {
     throw new RefusalError('no-quorum', message);
   });
 }
+
+/** Whether this firewall forwards without a quorum. Only its kernel then shows which connections are open. */
+export function isOnItsOwn({ parts }: AdministeredNode): boolean {
+  return !parts.consensus.status().quorum && parts.flows?.forwards === true;
+}

@@ -46,7 +46,7 @@ export interface ExplainAnswersDependencies {
 export function serveExplain(dependencies: ExplainAnswersDependencies): void {
   const { questions, kernel, seenIn, pathFindings } = dependencies;
   questions.serveRead(ExplainTopic.match, async (body) =>
-    pack(await match(unpack(body), dependencies)),
+    pack(await matchKernel(unpack(body), dependencies.activeGroups(), dependencies)),
   );
   questions.serveRead(ExplainTopic.has, async (body) => {
     const flows = unpackFlows(body);
@@ -72,12 +72,12 @@ export function findingsIn(answer: Uint8Array, flows: number): FindingsOnPath[] 
 }
 
 /** The order is: forwarded flows that are not replicated, replicated ones, unreplied ones, the firewall's own flows. */
-async function match(
+export async function matchKernel(
   query: FlowQuery & { readonly limit: number },
-  { kernel, table, activeGroups }: ExplainAnswersDependencies,
+  groups: readonly CensusDependencies[],
+  { kernel, table }: Pick<ExplainAnswersDependencies, 'kernel' | 'table'>,
 ): Promise<Matches> {
   const isSelected = compileQuery(query);
-  const groups = activeGroups();
   const ranks: { flow: FlowRecord; reason: LossReason | null }[][] = [[], [], [], []];
   let count = 0;
   const take = (entry: FlowFields): void => {

@@ -56,6 +56,22 @@ export interface FlowQuery {
   readonly limit?: number;
 }
 
+/** An operator's change of the flows that match. */
+export interface FlowOrder {
+  readonly query: FlowQuery;
+  /** Their new mark. Without one, they are deleted. */
+  readonly mark?: number;
+}
+
+export interface FlowOrderResult {
+  /** How many were changed. */
+  readonly flows: number;
+  /** Matching connections that start or end on a firewall and are not replicated. They are unchanged. */
+  readonly skipped: number;
+  /** The firewalls whose kernels may still have the flows as they were. */
+  readonly unconfirmed: readonly string[];
+}
+
 /** A part of a listing. */
 export interface FlowPage {
   readonly flows: readonly FlowView[];
@@ -231,6 +247,12 @@ export interface AdminPort {
     limit: number,
     signal?: AbortSignal,
   ): Promise<FlowPage>;
+  /** Resolves when a listing has the replicated flows that are open now. It gives up after a second, and sooner for a local read. */
+  waitForNewFlows?(isLocal: boolean): Promise<void>;
+  /** Whether listings read the kernel: this firewall forwards, and the table cannot follow it. */
+  listsKernel?(): boolean;
+  /** `deleteFlows` or `markFlows` with the whole result. */
+  orderFlows?(order: FlowOrder): Promise<FlowOrderResult>;
   /** Ends all flows that match; resolves with how many. Rejects with an `RefusalError`. */
   deleteFlows(query: FlowQuery): Promise<number>;
   /**

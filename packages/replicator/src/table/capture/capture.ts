@@ -139,6 +139,11 @@ export class Capture {
     else this.#lookups.add(probe, flow);
   }
 
+  /** An operator has set the mark in this kernel. That does not end the delay of a young flow. */
+  marked(flow: FlowFields): void {
+    if (this.running && !this.#delayed.isWaiting(this.#probe.set(flow))) this.adopt(flow);
+  }
+
   /** A helper expects something on this node, or does so no more. Call `flushEvents` as after events. */
   handleExpectation(kind: number, expectation: ExpectationFields): void {
     if (!this.running) return;

@@ -1,4 +1,4 @@
-import { pause, until } from '../../tasks.ts';
+import { pause, readEvents, until } from '../../tasks.ts';
 import type { CaptureParts } from './capture.ts';
 
 /** Resolves with whether everything that happened in this kernel before the call is in the log, within about `timeoutMs`. */
@@ -20,4 +20,19 @@ export async function settle(
     return capture.oldestUncommittedMs < clock.nowMs() - sinceMs;
   };
   return until(clock, isSettled, { timeoutMs, lookMs: 5 });
+}
+
+/** Like `settle`, but flows in mode `delayed` keep their delay. */
+export async function commitCaptured(
+  { capture, kernel, clock }: CaptureParts,
+  timeoutMs: number,
+): Promise<boolean> {
+  await readEvents(kernel, clock);
+  const sinceMs = clock.nowMs();
+  const isCommitted = (): boolean => {
+    if (capture.isCommittedUntil(sinceMs)) return true;
+    capture.flush();
+    return false;
+  };
+  return await until(clock, isCommitted, { timeoutMs, lookMs: 2 });
 }

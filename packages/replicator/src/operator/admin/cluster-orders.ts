@@ -1,0 +1,136 @@
+import { RefusalError } from '../../errors.ts';
+import { packFlows } from '../../flows/packed-flows.ts';
+import { isWitness } from '../../log/cluster-state.ts';
+import { CommandKind } from '../../log/command.ts';
+import { isAgreed } from '../../log/feature-level.ts';
+import { ExplainTopic } from '../checks/explain-answers.ts';
+import type { FlowOrder, FlowOrderResult } from '../views/admin-port.ts';
+import type { AdministeredNode } from './administered-node.ts';
+import type { FlowListing } from './flow-listing.ts';
+import type { GroupResult, StepResult } from './local-flows.ts';
+import type { OrderRelay, OrderStep, StepAnswer } from './order-relay.ts';
+
+type Answers = Map<string, StepAnswer>;
+
+export function notForwarding(): RefusalError {
+  const message = 'this member forwards no traffic; flows are changed on the MASTER';
+  return new RefusalError('not-active', message);
+}
+
+/**
+ * Takes an operator's order to every kernel, in two steps. First each firewall changes the groups that it is in charge of, and commits that
+ * if it can. Then each confirms the other groups: it has followed the log, and has changed the entries that only it has.
+ */
+export class ClusterOrders {
+  readonly #node: AdministeredNode;
+  readonly #relay: OrderRelay;
+  readonly #listing: FlowListing;
+
+  constructor(node: AdministeredNode, relay: OrderRelay, listing: FlowListing) {
+    this.#node = node;
+    this.#relay = relay;
+    this.#listing = listing;
+  }
+
+  /** @throws {RefusalError | AddressFormatError} */
+  async run(order: FlowOrder): Promise<FlowOrderResult> {
+    const { options, parts, dependencies } = this.#node;
+    if (!parts.flows?.forwards) throw notForwarding();
+    const own = await parts.flows.carryOut(order);
+    const others = parts.consensus
+      .status()
+      .members.map(({ id }) => id)
+      .filter((id) => id !== options.node && !isWitness(dependencies.state.member(id)));
+    const first = await this.#step(others, { order });
+    first.set(options.node, { kind: 'done', result: own });
+    const groups = resultsOf(first).flatMap((it) => it.groups);
+    const index = Math.max(0, ...groups.map((it) => it.index ?? 0));
+    const second = await this.#step(membersWith('done', first), { order, index });
+    requireDone([...first, ...second]);
+    requireNoMove(first, second);
+    await this.#requireAllGroups(order, groups);
+    const confirmed = await this.#confirmed(first, second, groups);
+    const unreplicated = resultsOf(second).reduce((sum, it) => sum + it.unreplicated, 0);
+    return {
+      flows: flowsIn(groups) + unreplicated,
+      skipped: own.skipped,
+      unconfirmed: others.filter((id) => !confirmed.includes(id)),
+    };
+  }
+
+  async #step(members: readonly string[], step: OrderStep): Promise<Answers> {
+    const answers = await Promise.all(members.map((id) => this.#relay.run(id, step)));
+    return new Map(members.map((id, at) => [id, answers[at]!]));
+  }
+
+  /** No firewall has answered for a group. That is a failure if the group is known to have a matching flow. */
+  async #requireAllGroups({ query }: FlowOrder, results: readonly GroupResult[]): Promise<void> {
+    const { options, selectors } = this.#node;
+    for (const { name } of options.groups) {
+      if (results.some(({ group }) => group === name)) continue;
+      if (!(await this.#listing.hasRow(query, (row) => selectors.isIn(name, row)))) continue;
+      throw new RefusalError(
+        'incomplete',
+        `the flows of the traffic group ${name} are unchanged: its MASTER is unreachable, or runs a release before 0.5.0`,
+      );
+    }
+  }
+
+  /** A standby's rows change only with a commit. */
+  async #confirmed(
+    first: Answers,
+    second: Answers,
+    results: readonly GroupResult[],
+  ): Promise<string[]> {
+    const committed = results.filter(({ index }) => index !== null).map(({ group }) => group);
+    if (!results.every(({ group }) => committed.includes(group))) return [];
+    const older = await this.#haveApplied(membersWith('older', first));
+    const inSync = [...second].filter(([, it]) => it.kind === 'done' && !it.result.isBehind);
+    return [...inSync.map(([id]) => id), ...older];
+  }
+
+  /** A member that answers a question in the log has applied the entries before it. */
+  async #haveApplied(members: readonly string[]): Promise<string[]> {
+    const { parts, dependencies } = this.#node;
+    if (members.length === 0 || !isAgreed(dependencies.state, CommandKind.question)) return [];
+    return await parts.questions.ask(members, ExplainTopic.has, packFlows([])).then(
+      (answers) => [...answers.keys()],
+      () => [],
+    );
+  }
+}
+
+function membersWith(kind: StepAnswer['kind'], answers: Answers): string[] {
+  return [...answers.keys()].filter((id) => answers.get(id)?.kind === kind);
+}
+
+function resultsOf(answers: Answers): StepResult[] {
+  return [...answers.values()].flatMap((it) => (it.kind === 'done' ? it.result : []));
+}
+
+function requireDone(answers: readonly (readonly [string, StepAnswer])[]): void {
+  for (const [id, answer] of answers) {
+    if (answer.kind === 'failed') throw new RefusalError('incomplete', `${id}: ${answer.message}`);
+  }
+}
+
+/** A firewall that has become MASTER between the steps has skipped the group in both. */
+function requireNoMove(first: Answers, second: Answers): void {
+  const groupsOf = (answer: StepAnswer | undefined): string[] =>
+    answer?.kind === 'done' ? answer.result.groups.map(({ group }) => group) : [];
+  for (const [id, answer] of second) {
+    if (groupsOf(answer).every((it) => groupsOf(first.get(id)).includes(it))) continue;
+    throw new RefusalError(
+      'incomplete',
+      `the traffic has moved to ${id}, so some flows may be unchanged`,
+    );
+  }
+}
+
+/** Two firewalls in charge of one group have copies of the same flows, which count once. */
+function flowsIn(results: readonly GroupResult[]): number {
+  const byGroup = new Map<string, number>();
+  for (const { group, flows } of results)
+    byGroup.set(group, Math.max(flows, byGroup.get(group) ?? 0));
+  return [...byGroup.values()].reduce((sum, flows) => sum + flows, 0);
+}
