@@ -33,7 +33,8 @@ async function expectBanned(firewall, addresses) {
 }
 
 async function oldSetsProblem({ raftwall }) {
-  return (await raftwall.status()).health.problems.find(({ code }) => code === 'old-sets-used');
+  const { health } = await raftwall.status();
+  return health.problems.find(({ code }) => code === 'old-sets-used') ?? null;
 }
 
 const withSets = (firewalls, scenario) =>
@@ -102,7 +103,7 @@ it('E7: a newer disk that can be reached wins, also without a quorum', () =>
     await cluster.waitReady();
     await unban(fw4, plan.hostA);
     await expect.poll(() => expectBanned(fw1, [])).toBeUndefined();
-    expect(await oldSetsProblem(fw4)).toBeUndefined();
+    expect(await oldSetsProblem(fw4)).toBeNull();
   }));
 
 it.each([2, 3])(
@@ -131,8 +132,9 @@ it.each([2, 3])(
       const [, command] = /`raftwall (.+?)`.*`systemctl reload raftwalld`/.exec(remedy);
       const args = command.replace('ADDRESS', plan.hostA).split(' ');
       // The VIPs may be returning to fw1.
-      await waitFor('the MASTER has deleted the flows', () =>
-        cluster.holder?.raftwall.command(args),
+      await waitFor(
+        'the MASTER has deleted the flows',
+        () => cluster.holder?.raftwall.command(args) ?? null,
       );
       await traffic.mark();
       expect(await traffic.settle(1_500)).toMatchObject({ survived: 0 });
