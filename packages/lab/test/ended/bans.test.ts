@@ -58,7 +58,7 @@ it("E6: a lone firewall's bans and unbans outlast a power cut, a restart and a r
     await ban(fw1, '10.9.0.1');
     await fw1.raftwall.command(['verify']);
     await fw2.powerLoss();
-    await waitFor('fw1 has no quorum', async () => !(await fw1.raftwall.status()).quorum);
+    await expect.poll(() => fw1.raftwall.status()).toMatchObject({ quorum: false });
     await sleep(1_500);
     await ban(fw1, plan.hostA);
     const bannedAtMs = Date.now();
