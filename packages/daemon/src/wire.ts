@@ -19,6 +19,7 @@ import { SharedState } from './settings/shared-state.ts';
 import { isKeptDrained } from './storage/drain-marker.ts';
 import { updateLiveMarker } from './storage/live-marker.ts';
 import { hasStamp, openLocalDisk } from './storage/local-disk.ts';
+import { openMasterStore } from './storage/master-store.ts';
 import { makeReplicator, makeWitness } from './wiring/member.ts';
 import { OperatorParts } from './wiring/operator.ts';
 import { openRaft, openTransport } from './wiring/raft.ts';
@@ -112,6 +113,7 @@ class WiredNode implements RunningNode {
     });
     const disk: LocalDisk = await openLocalDisk(this.#config.node.dataDir, {
       log,
+      master: await openMasterStore(this.#config.node.dataDir, wiring.logger),
       applied: () => ({ index: stateMachine.appliedIndex, term: stateMachine.appliedTerm }),
     });
     const later = {
@@ -178,6 +180,7 @@ class WiredNode implements RunningNode {
   async reload(config: DaemonConfig = this.#running.file): Promise<void> {
     await this.#operator?.api?.reloadTokens(config.api.tokensFile);
     await this.#running.reload(config);
+    this.#shared?.sets.outdated.dismiss();
     this.#operator?.healthWatch?.announce('reload');
     this.#tcp?.setBackupAddresses(backupAddresses(config));
     await this.#wiring.certificates.reload();

@@ -42,6 +42,8 @@ export class Clients {
   /** The reply tuples that floods have taken. */
   readonly floodKeys = new Set<string>();
   readonly closed = new Map<Connection, Close>();
+  /** Those that an operator has deleted on the MASTER. Their clients are banned. */
+  readonly deleted = new Map<Connection, Close>();
   /** No connection opens or closes. The open ones are still used. */
   isPaused = false;
   readonly #dependencies: ClientsDependencies;
@@ -150,6 +152,16 @@ export class Clients {
     return !connection.endpoint.isTcp && idleMs >= 1_000 * simTimeouts.udpStreamSeconds;
   }
 
+  /** As `conntrack -D` does. */
+  delete(connection: Connection, machine: Machine): void {
+    const entry = connection.entryIn(machine.conntrack);
+    if (entry === undefined) return;
+    machine.world.trace?.(machine.id, `connection ${connection} is deleted`);
+    machine.conntrack.destroy(entry, 4_711);
+    this.abandon(connection);
+    this.deleted.set(connection, this.#endOn(machine, connection));
+  }
+
   /** Its ends give up without a packet. */
   abandon(connection: Connection): void {
     this.open.delete(connection);
@@ -182,15 +194,21 @@ export class Clients {
     if (this.isPaused) return false;
     const { world, route, plan } = this.#dependencies;
     const machine = route(connection.endpoint.group);
+    if (machine !== null && plan.hasDeletes && world.random.chance(0.5)) {
+      this.delete(connection, machine);
+      return false;
+    }
     if (machine === null || !connection.close(machine.conntrack)) return false;
     world.trace?.(machine.id, `connection ${connection} closes`);
     this.abandon(connection);
-    const { conntrack } = machine;
-    const { listener } = conntrack;
-    const isSplit = this.#dependencies.isSplit(connection.endpoint.group);
-    this.closed.set(connection, { conntrack, atMs: world.nowMs, listener, isSplit });
+    this.closed.set(connection, this.#endOn(machine, connection));
     if (connection.endpoint.isTcp || plan.reusesUdp) this.#reusable.push(connection.endpoint);
     return true;
+  }
+
+  #endOn({ conntrack, world }: Machine, { endpoint }: Connection): Close {
+    const isSplit = this.#dependencies.isSplit(endpoint.group);
+    return { conntrack, atMs: world.nowMs, listener: conntrack.listener, isSplit };
   }
 
   #drawEndpoint(): Endpoint {

@@ -25,6 +25,7 @@ export const exemptions = {
   'returned: two faults': 'Two faults overlapped earlier in the run.',
   'returned: split brain': 'Two firewalls had the VIP when it closed.',
   'returned: missed close': 'A kernel that missed the close handed it over or became active.',
+  'returned: unlogged': 'It ended before the log had it, and a firewall that was away has a copy.',
   'returned: snapshot': 'A snapshot hid the close, or the node that was active meanwhile.',
   'returned: restart':
     'It closed before the daemon started on a firewall that was not active throughout.',

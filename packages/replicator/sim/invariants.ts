@@ -119,7 +119,9 @@ export class Invariants implements Observer {
     const connection = clients.all[flow.mark - 1];
     if (connection?.dueAtMs === Number.POSITIVE_INFINITY && connection.key === originalKeyOf(flow))
       world.fail(`mode: ${host.id} creates ${connection}, whose mode is none`);
-    if (connection !== undefined && isEstablishedTcp(flow)) {
+    // A UDP flow has no close, so only its delete is final.
+    const isDeleted = connection?.endpoint.isTcp === false && clients.deleted.has(connection);
+    if (connection !== undefined && (isEstablishedTcp(flow) || isDeleted)) {
       this.#noReturn.onCreated(host, connection, this.isSingleFault);
       const { appliedIndex } = this.#site.machine(host.id).daemon!.member;
       if (appliedIndex < (this.#deletedAt.get(connection.id) ?? 0)) {

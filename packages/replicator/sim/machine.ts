@@ -46,6 +46,7 @@ export class Machine implements Host {
   diskStallMs = 0;
   clockJumpMs = 0;
   readonly deadLinks = new Set<string>();
+  readonly vipTimes = new Map<string, number>();
   readonly reported = new Set<number>();
 
   constructor(id: string, joins: boolean, site: Surroundings) {
@@ -75,7 +76,7 @@ export class Machine implements Host {
       this.daemon?.process.setTimer(this.diskStallMs + this.world.random.between(0.2, 4), commit);
     };
     const [log, snapshots] = [new MemoryLogStore(delay), new MemorySnapshotStore(delay)];
-    return { joins, log, snapshots, stamp: null, checkpoint: null };
+    return { joins, log, snapshots, stamp: null, tenures: null, savedPages: [], checkpoint: null };
   }
 
   /** Does nothing if it runs. */
@@ -120,6 +121,7 @@ export class Machine implements Host {
     this.killKeepalived();
     for (const instance of this.instances) instance.reset();
     this.conntrack = new ConntrackModel(this.world.clock);
+    this.vipTimes.clear();
     this.steering.flush();
     this.boots += 1;
     this.hasPower = false;
@@ -156,6 +158,8 @@ export class Machine implements Host {
     if (plan.paths) instance.network = this.paths;
     instance.onState = () => this.daemon?.onState(group);
     instance.onVip = () => {
+      if (instance.hasVip) this.vipTimes.set(vipOf(group), this.world.nowMs);
+      else this.vipTimes.delete(vipOf(group));
       if (!instance.hasVip && plan.masquerades) this.#destroyMasqueraded(vipOf(group));
       this.daemon?.onVip(group);
       this.observer.onVip(this, group);

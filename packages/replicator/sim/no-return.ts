@@ -1,4 +1,5 @@
 import type { Connection } from './connection.ts';
+import { StaysEnded } from './ended/stays-ended.ts';
 import type { Host } from './sim-host.ts';
 import type { Site } from './site.ts';
 import { groupNameOf } from './site-plan.ts';
@@ -12,6 +13,7 @@ interface Activation {
 /** The invariant that a closed connection does not come back, as far as a node can know that it was closed. */
 export class NoReturn {
   readonly #site: Site;
+  readonly #staysEnded: StaysEnded;
   readonly #activations: Activation[] = [];
   /** By group: the activation since which one node has been active and has had the VIP. */
   readonly #tenures = new Map<string, Activation>();
@@ -25,6 +27,7 @@ export class NoReturn {
 
   constructor(site: Site) {
     this.#site = site;
+    this.#staysEnded = new StaysEnded(site);
   }
 
   onActivation(group: string, node: string): void {
@@ -72,6 +75,7 @@ export class NoReturn {
   /** Checks the kernel that saw the connection close and has the VIP. */
   onCreated(host: Host, connection: Connection, isSingleFault: boolean): void {
     const { clients, world, machines } = this.#site;
+    if (this.#staysEnded.onCreated(host, connection, !this.#logged.has(connection))) return;
     const close = clients.closed.get(connection);
     const hasVip = host.instances[connection.endpoint.group]!.hasVip;
     if (close?.conntrack !== host.conntrack || !hasVip) return;

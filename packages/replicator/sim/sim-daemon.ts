@@ -13,11 +13,11 @@ import { HealthWatch } from '../src/operator/admin/health-watch.ts';
 import type { HealthSources } from '../src/operator/admin/status-board.ts';
 import { problem } from '../src/operator/health/registry/problems.ts';
 import { defaultSetup } from '../src/path/setup.ts';
-import type { Activity, Consensus, LocalDisk, Logger, Outcome, VrrpState } from '../src/ports.ts';
-import { pause } from '../src/tasks.ts';
+import type { Activity, Consensus, Logger, Outcome, VrrpState } from '../src/ports.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import { SimArrivalQueue } from './sim-arrival-queue.ts';
 import { SimConnections } from './sim-connections.ts';
+import { simDisk } from './sim-disk.ts';
 import type { Host, StoredRows } from './sim-host.ts';
 import { SimKernel } from './sim-kernel.ts';
 import { SimProcess } from './sim-process.ts';
@@ -50,7 +50,7 @@ export class SimDaemon {
   isReady = false;
   /** The log as the activity follows it. */
   #followed: Consensus | null = null;
-  #onLeadership: () => void = () => {};
+  readonly #onLeadership: (() => void)[] = [];
   readonly #host: Host;
   readonly #logger: Logger;
   readonly #checkpointer: Checkpointer;
@@ -132,7 +132,9 @@ export class SimDaemon {
     const consensus = new RaftConsensus(raft, { clusterId: 'sim', snapshots: disk.snapshots });
     observer.onStart(this.#host, consensus);
     this.#followed = consensus;
-    consensus.onChange(() => this.#onLeadership());
+    consensus.onChange(() => {
+      for (const listener of this.#onLeadership) listener();
+    });
     await member.start(consensus);
     this.consensus = consensus;
     this.#checkpointer.start({
@@ -246,7 +248,10 @@ export class SimDaemon {
       ...common,
       kernel: this.kernel,
       wallClockMs: pathPorts.wallClockMs,
-      disk: this.#localDisk(pathPorts.wallClockMs),
+      disk: simDisk(host, this.process, {
+        wallMs: () => pathPorts.wallClockMs() + host.clockJumpMs,
+        applied: () => ({ index: this.#machine!.appliedIndex, term: this.#machine!.appliedTerm }),
+      }),
       steeringKernel: host.plan.routes?.isSteered ? host.steering.open() : null,
       dataPath: simThread(pathPorts, random, {
         cacheSizes: host.plan.cacheSizes ?? defaultSetup.cacheSizes,
@@ -256,6 +261,7 @@ export class SimDaemon {
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),
+        creationTimes: () => host.vipTimes,
         onChange: (listener) => {
           this.#onAddresses = listener;
         },
@@ -263,20 +269,6 @@ export class SimDaemon {
       errnoName: String,
       programOf: () => null,
     });
-  }
-
-  /** A write is lost if the process ends before its sync. */
-  #localDisk(wallClockMs: () => number): LocalDisk {
-    const [host, { disk }] = [this.#host, this.#host];
-    return {
-      ...{ stamp: disk.stamp, log: disk.log, isClockReliable: true },
-      wallMs: () => wallClockMs() + host.clockJumpMs,
-      applied: () => ({ index: this.#machine!.appliedIndex, term: this.#machine!.appliedTerm }),
-      write: async (stamp) => {
-        await pause(this.process, host.diskStallMs + 4);
-        disk.stamp = stamp;
-      },
-    };
   }
 
   /** As `LeaderActivity` and `PrivateReadiness` do. */
@@ -290,7 +282,7 @@ export class SimDaemon {
         return isLeader();
       },
       onChange: (listener) => {
-        this.#onLeadership = listener;
+        this.#onLeadership.push(listener);
       },
     };
     return { activity, readinessSink: { value: 0, set: () => {}, renew: () => {} } };

@@ -1,7 +1,7 @@
 import type { CheckpointPosition, FlowFields } from '@raftwall/flow-table';
 import type { Entry as LogEntry } from 'raft-ts';
 import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/testing';
-import type { Consensus, Outcome, Stamp } from '../src/ports.ts';
+import type { Consensus, Outcome, Stamp, StoredTenures } from '../src/ports.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import type { NetworkModel } from './paths/network-model.ts';
@@ -24,6 +24,8 @@ export interface Disk {
   readonly log: MemoryLogStore;
   readonly snapshots: MemorySnapshotStore;
   stamp: Stamp | null;
+  tenures: StoredTenures | null;
+  savedPages: readonly Uint8Array[];
   checkpoint: (CheckpointPosition & StoredRows) | null;
 }
 
@@ -67,6 +69,8 @@ export interface Host {
   readonly conntrack: ConntrackModel;
   /** One for each traffic group; none on a witness. */
   readonly instances: readonly VrrpInstance[];
+  /** When each VIP that it has was added. */
+  readonly vipTimes: ReadonlyMap<string, number>;
   addresses(): readonly string[];
   killDaemon(): void;
 }

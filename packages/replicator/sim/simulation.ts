@@ -1,3 +1,4 @@
+import { loneMaster } from './ended/lone-master.ts';
 import { changeLink, type Fault, matrixFaults, otherFaults } from './faults.ts';
 import { Invariants } from './invariants.ts';
 import type { Machine } from './machine.ts';
@@ -12,12 +13,13 @@ import { Violation, type World } from './world.ts';
 /** After the last fault ends, the cluster has recovered within this time. */
 const recoveryMsMax = 60_000;
 
-const allFaults: Readonly<Record<string, Fault>> = {
+const commonFaults: Readonly<Record<string, Fault>> = {
   ...matrixFaults,
   ...otherFaults,
   ...rankFaults,
   ...operations,
 };
+const allFaults: typeof commonFaults = { ...commonFaults, 'lone-master': loneMaster };
 /** Those that move the VIPs are drawn more often. */
 const frequent = [
   'power-loss',
@@ -27,9 +29,10 @@ const frequent = [
   'restarted-daemon',
   'split-vrrp',
 ];
-const names = [...Object.keys(allFaults), ...frequent, ...frequent];
+const names = [...Object.keys(commonFaults), ...frequent, ...frequent];
 /** These change the members or are two faults already, and are not combined with others. */
 const solitary = new Set([
+  'lone-master',
   'flipped-bit',
   'wiped-disk',
   'add-member',
@@ -99,10 +102,12 @@ export class Simulation {
   /** One fault, or two that overlap. */
   async #episode(): Promise<void> {
     const { random, coverage } = this.#world;
-    const first = random.pick(names);
+    const { plan, machines } = this.#site;
+    const isLone = plan.hasDeletes && machines.length === 2 && random.chance(0.5);
+    const first = isLone ? 'lone-master' : random.pick(names);
     const second = random.pick(names);
     const isPair = random.chance(0.25) && ![first, second].some((it) => solitary.has(it));
-    const isSingle = !isPair && !(first in rankFaults);
+    const isSingle = !isPair && !isLone && !(first in rankFaults);
     this.#invariants.isSingleFault &&= isSingle;
     await this.#openAtLastMoment();
     this.#invariants.survival.protect();

@@ -14,6 +14,8 @@ export interface SiteKind {
   readonly isMixed?: boolean;
   /** Faults outlast the UDP timeouts and the age limits of pending records. */
   readonly hasLongFaults?: boolean;
+  /** An operator deletes connections on the MASTER. Half of the sites are pairs, whose MASTER may be alone. */
+  readonly hasDeletes?: boolean;
   /** All machines lose power. */
   readonly hasBlackout?: boolean;
   /** The daemons judge their health, and the run checks what they report. */
@@ -54,6 +56,7 @@ export const siteKinds: Variants = {
   ...family('sync', { isSync: true }, vipVariants),
   ...family('routed', { isRouted: true }, routedVariants),
   ...family('hasty', { isRouted: true, isHasty: true }, routedVariants),
+  ended: { hasDeletes: true },
   verdict: { isWatched: true },
   paths: { hasPaths: true },
 };

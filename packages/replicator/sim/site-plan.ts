@@ -54,6 +54,7 @@ export interface SitePlan {
   /** A UDP flow gets another NAT port on a VIP's owner that lacks it. */
   readonly hasRandomNat?: boolean;
   readonly hasLongFaults?: boolean;
+  readonly hasDeletes?: boolean;
   readonly hasBlackout?: boolean;
   /** The daemons run the health watch and the proofs, and exchange reports. */
   readonly isWatched?: boolean;
@@ -109,9 +110,12 @@ export function drawPlan(random: Random, kind: SiteKind): SitePlan {
     reusesTuples,
     hasLongFaults,
     hasRandomNat: (isMixed || hasLongFaults) && random.chance(0.5),
+    hasDeletes: kind.hasDeletes === true,
     reusesUdp: isMixed,
     hasLossyModes: isMixed && random.chance(0.5),
   };
+  if (kind.hasDeletes && random.chance(0.5))
+    Object.assign(plan, { mode: 'follow', firewalls: 2, hasWitness: false });
   if (kind.isPairOrFast) {
     const pair = { firewalls: 2, hasWitness: false };
     const fast = { isFast: true, priorities: { fw1: 130, fw2: 102, fw3: 74, fw4: 116, fw5: 88 } };

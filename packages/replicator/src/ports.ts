@@ -360,6 +360,8 @@ export interface AddressSource {
   current(): readonly string[];
   /** The name of each address's interface. Without it, all count as on one interface. */
   interfaces?(): ReadonlyMap<string, string>;
+  /** When the kernel added each address, in any unit. It shows that a VIP has stayed while the daemon was down. */
+  creationTimes?(): ReadonlyMap<string, number>;
   onChange(listener: () => void): void;
 }
 
@@ -408,6 +410,8 @@ export interface Stamp {
   readonly applied: LogId;
   /** When the table last had all flows of the cluster, and under which kernel. null if it never had. */
   readonly synced: { readonly wallMs: number; readonly kernel: string } | null;
+  /** When this firewall last forwarded without commits since then, and whether its saved flows have all deletes of that time. */
+  readonly saved?: { readonly wallMs: number; readonly kernel: string; readonly isWhole: boolean };
   /** The last restore, and the kernel that it has filled. */
   readonly restored?: RestoreRecord & { readonly kernel: string };
 }
@@ -421,12 +425,47 @@ export interface RestoreRecord {
   readonly outageSeconds: number;
 }
 
+/** How far a kernel has had the table's rows since it was last filled. */
+export interface TenureRecord {
+  /** The node's own activations after this log index belong to the tenure, and so do their batches. */
+  readonly sinceIndex: number;
+  /** The kernel has had every row up to this log index. */
+  readonly filledIndex: number;
+  /** The VIPs with their creation times. null if a restored kernel has yet to become MASTER. */
+  readonly vips: readonly string[] | null;
+}
+
+/** By traffic group. null: the kernel follows the table. */
+export type TenureRecords = Readonly<Record<string, TenureRecord | null>>;
+
+export interface StoredTenures {
+  readonly kernel: string;
+  readonly groups: TenureRecords;
+}
+
+/** Where a MASTER keeps what the log does not have. One call that writes pages runs at a time, and resolves when they are durable. */
+export interface MasterStore {
+  /** As the previous run has left them. */
+  readonly tenures: StoredTenures | null;
+  /** They have to outlast the daemon, and not the kernel. */
+  writeTenures(tenures: StoredTenures): void;
+  /** For messages. */
+  readonly pagesPath: string;
+  /** It leaves out a last page that is torn. @throws {Error} If the file is damaged. */
+  readPages(): Promise<readonly Uint8Array[]>;
+  appendPages(pages: readonly Uint8Array[]): Promise<void>;
+  /** A crash leaves either the old pages or the new ones. */
+  replacePages(pages: readonly Uint8Array[]): Promise<void>;
+}
+
 /** A firewall's own disk and wall clock. */
 export interface LocalDisk {
   /** As the previous run has left it; null if it is missing or damaged. */
   readonly stamp: Stamp | null;
   readonly log: LogReader;
-  /** false if the wall clock may have stood still or gone back since `stamp.synced`. */
+  /** Without it, changes that were made without a quorum outlast no restart. */
+  readonly master?: MasterStore;
+  /** false if the wall clock may have stood still or gone back since the stamp's last time. */
   readonly isClockReliable: boolean;
   /** Updates `isClockReliable`, because NTP may have set the clock since. */
   checkClock?(): Promise<void>;

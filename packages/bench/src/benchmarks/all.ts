@@ -5,6 +5,7 @@ import { cpu } from './cpu.ts';
 import { delay } from './delay.ts';
 import { idle } from './idle.ts';
 import { large } from './large.ts';
+import { lone } from './lone.ts';
 import { mix, packets } from './packets.ts';
 import { paths } from './paths.ts';
 import { pause } from './pause.ts';
@@ -28,6 +29,7 @@ export const benchmarks: readonly Benchmark[] = [
   connect,
   pause,
   large,
+  lone,
   start,
 ];
 

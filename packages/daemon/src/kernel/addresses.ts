@@ -38,6 +38,10 @@ export class LocalAddresses {
       .map(({ address }) => address);
   }
 
+  creationTimes(): ReadonlyMap<string, number> {
+    return this.#monitor.creationTimes();
+  }
+
   interfaces(): ReadonlyMap<string, string> {
     return new Map(this.#monitor.current().map((it) => [it.address, it.interfaceName]));
   }

@@ -19,14 +19,15 @@ export function hasStamp(dataDir: string): boolean {
 /** The stamp's file has a line of JSON, its SHA-256, and padding. */
 export async function openLocalDisk(
   dataDir: string,
-  member: Pick<LocalDisk, 'log' | 'applied'>,
+  member: Pick<LocalDisk, 'log' | 'applied' | 'master'>,
 ): Promise<LocalDisk> {
   const file = join(dataDir, stampName);
   const [json = '', sum = ''] = (await readFile(file, 'utf8').catch(() => '')).split('\n');
   const stamp = sum === sumOf(json) ? (JSON.parse(json) as Stamp) : null;
+  const last = stamp?.saved ?? stamp?.synced;
   let isClockReliable = false;
   const checkClock = async (): Promise<void> => {
-    isClockReliable = !stamp?.synced || (await hasClockRun(stamp.synced, thisHost));
+    isClockReliable = !last || (await hasClockRun(last, thisHost));
   };
   await checkClock();
   return {

@@ -49,6 +49,9 @@ export interface AddressMonitorDependencies {
   readonly onFailure: (error: Error) => void;
 }
 
+/** Beside the addresses, which programs compare by their fields. */
+const createdAt = new WeakMap<InterfaceAddress, number | undefined>();
+
 type Link = Extract<RouteMessage, { kind: 'link' }>;
 
 /** Follows the addresses and the carrier of a namespace's interfaces by rtnetlink. */
@@ -108,6 +111,16 @@ export class AddressMonitor {
   /** Every address that there is now, in no particular order. */
   current(): readonly InterfaceAddress[] {
     return [...this.#addresses.values()];
+  }
+
+  /** When each address was added, in hundredths of a second since the boot. `ip address replace` keeps that time. */
+  creationTimes(): ReadonlyMap<string, number> {
+    const times = new Map<string, number>();
+    for (const it of this.#addresses.values()) {
+      const time = createdAt.get(it);
+      if (time !== undefined) times.set(it.address, Math.max(time, times.get(it.address) ?? 0));
+    }
+    return times;
   }
 
   links(): readonly Link[] {
@@ -254,7 +267,9 @@ function withName(
 ): InterfaceAddress {
   const { family, address, prefixLength, interfaceIndex, scope } = message;
   const interfaceName = links.get(interfaceIndex)?.name ?? `#${interfaceIndex}`;
-  return { family, address, prefixLength, interfaceIndex, interfaceName, scope };
+  const named = { family, address, prefixLength, interfaceIndex, interfaceName, scope };
+  createdAt.set(named, message.createdAt);
+  return named;
 }
 
 function keyOf(address: InterfaceAddress): string {

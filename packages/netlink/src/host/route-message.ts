@@ -35,6 +35,8 @@ const IFLA_INFO_SLAVE_KIND = 4;
 const IFLA_LINK_NETNSID = 37;
 const IFA_ADDRESS = 1;
 export const IFA_LOCAL = 2;
+/** struct ifa_cacheinfo: the two lifetimes, then the times of creation and of the last update. */
+const IFA_CACHEINFO = 6;
 export const IFF_UP = 0x1;
 const IFF_LOOPBACK = 0x8;
 const IFF_NOARP = 0x80;
@@ -81,6 +83,8 @@ export type RouteMessage =
       readonly prefixLength: number;
       readonly interfaceIndex: number;
       readonly scope: AddressScope;
+      /** In hundredths of a second since the boot. */
+      readonly createdAt?: number | undefined;
     }
   /** End of a dump; errno 0 for success. */
   | { readonly kind: 'end'; readonly sequence: number; readonly errno: number };
@@ -202,6 +206,7 @@ function decodeAddress(
   const bytes =
     attribute(view, attributes, end, IFA_LOCAL) ?? attribute(view, attributes, end, IFA_ADDRESS);
   if (bytes === null || bytes.length !== (family === AF_INET ? 4 : 16)) return null;
+  const times = attribute(view, attributes, end, IFA_CACHEINFO);
   return {
     kind: 'address',
     removed,
@@ -210,6 +215,7 @@ function decodeAddress(
     prefixLength: view.getUint8(at + 1),
     interfaceIndex: view.getUint32(at + 4, true),
     scope: SCOPES.get(view.getUint8(at + 3)) ?? 'other',
+    createdAt: times?.length === 16 ? Buffer.from(times).readUInt32LE(8) : undefined,
   };
 }
 

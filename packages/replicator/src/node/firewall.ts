@@ -170,6 +170,7 @@ export class Firewall {
     this.#onAddresses();
     addresses.onChange(() => this.#onAddresses());
     const { groups, asymmetry } = this;
+    if (this.restore !== null) await this.restore.load();
     await this.link.start(new EventDispatch({ ...this.context, ...this.proof, groups, asymmetry }));
     this.restore?.start();
     for (const group of this.groups) group.start();
@@ -182,6 +183,7 @@ export class Firewall {
     this.link.stop();
     this.context.sleep.stop();
     this.restore?.stamps.stop();
+    this.restore?.saved.stop();
     this.#steering?.stop();
     this.context.sync.stop();
     this.proof.prover.stop();
@@ -400,6 +402,7 @@ export class Firewall {
     const added = [...this.#addresses].filter((address) => !before.has(address));
     for (const group of this.groups) {
       const { virtualAddresses, parts } = group;
+      if (parts.tenure.isHeld) parts.tenure.check();
       if (lost.some((it) => virtualAddresses.has(it))) parts.capture.destroys.onVip(false);
       if (added.some((it) => virtualAddresses.has(it))) group.onVipAdded();
       if (lost.some((it) => virtualAddresses.has(it) || !isVip(it))) parts.capture.onAddressLost();

@@ -22,6 +22,8 @@ import { activeOf, type Input, type RestorePhase } from '../role/state.ts';
 import { Capture, type CaptureParts } from '../table/capture/capture.ts';
 import type { ForeignDeletes } from '../table/capture/foreign-deletes.ts';
 import type { UnprotectedFlows } from '../table/capture/unprotected-flows.ts';
+import { RevokedKeys } from '../table/ended/revoked-keys.ts';
+import { Tenure, type TenureContext } from '../table/ended/tenure.ts';
 import { Applier } from '../table/inject/applier.ts';
 import { CommittedChanges } from '../table/inject/committed-changes.ts';
 import { Forwarders } from '../table/relay/forwarders.ts';
@@ -83,7 +85,7 @@ export interface GroupParts extends CaptureParts {
 }
 
 /** All that the data path knows of the role. */
-export interface RolePort {
+export interface RolePort extends Pick<TenureContext, 'vipStamps' | 'followsVips'> {
   readonly dispatch: (input: Input) => void;
   readonly mayClean: () => boolean;
   readonly hasGap: () => boolean;
@@ -106,11 +108,16 @@ export function makeGroupParts(
     role.isBackup() &&
     options.applier.writesKernel &&
     isAgreed(firewall.state, CommandKind.question);
+  const { selectors, table } = firewall;
+  const position = options.groups.findIndex(({ name }) => name === group);
+  const isOwnRow = (slot: number): boolean => selectors.indexOfRow(table, slot) === position;
+  const basics = { ...firewall, ...role, options, group, isOwnRow };
+  const onRevoked = (flow: FlowFields): void => reconciler.noteEvent(flow);
   const context = {
-    ...firewall,
-    ...role,
-    options,
-    group,
+    ...basics,
+    tenure: new Tenure(basics),
+    revoked: new RevokedKeys({ ...basics, onRevoked }),
+    isMaster: (): boolean => role.activity.mastering,
     domain: new Domain(options.domain, (flow) => firewall.selectors.isIn(group, flow)),
     admission: new Admission(options.capture, firewall.rules),
     room: new Room(options.room, firewall.kernel),
@@ -144,7 +151,7 @@ export function makeGroupParts(
     carried,
     forwarding,
     kernelEvents: new KernelEvents(parts),
-    changes: new CommittedChanges({ ...parts, wasBackup: () => promotion.wasBackup }),
+    changes: new CommittedChanges(parts),
     census: {
       node,
       capture,

@@ -32,6 +32,7 @@ import type { PeerMessage } from '../table/relay/messages.ts';
 import { Alarm, Tasks } from '../tasks.ts';
 import { ActiveDumps } from './active-dumps.ts';
 import { type FirewallContext, type GroupParts, makeGroupParts } from './group-parts.ts';
+import { RevokedExpiry } from './revoked-expiry.ts';
 import { RoleRequests } from './role-requests.ts';
 
 /** A disk that hangs stops the track file's renewal too. The standbys have to step back before keepalived notices that. */
@@ -60,6 +61,7 @@ export class TrafficGroup {
   readonly #policy: ModePolicy;
   readonly #context: FirewallContext;
   readonly #heartbeat: Heartbeat;
+  readonly #revokedExpiry: RevokedExpiry;
   readonly #dumps: ActiveDumps;
   readonly #trackFile: TrackFileWriter;
   readonly #log: RoleLog;
@@ -70,7 +72,6 @@ export class TrafficGroup {
   readonly #inputs: Input[] = [];
   #state = initialState;
   #publishedActive: string | null = null;
-  #beforeSnapshot: GroupState | null = null;
 
   constructor(group: GroupOptions, options: ReplicatorOptions, context: FirewallContext) {
     const { name } = group;
@@ -102,6 +103,8 @@ export class TrafficGroup {
     this.#dumps = new ActiveDumps(this, clock, () => this.#heartbeat.send());
     this.parts = makeGroupParts(name, options, context, {
       activity: ports.activity,
+      vipStamps: () => this.vipStamps,
+      followsVips: () => this.#followsVips,
       isBackup: () => this.#isBackup,
       dispatch: (input) => this.dispatch(input),
       mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
@@ -112,6 +115,7 @@ export class TrafficGroup {
     this.parts.reconciler.wasMaster = context.state.activations.mayHaveCarried(name, options.node);
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
+    this.#revokedExpiry = new RevokedExpiry(this.parts);
     this.reach = this.#makeReach();
     this.#effects = this.#makeEffects();
     this.beacons = new Beacons({ node: options.node, group: name }, context, () => this.#beacon());
@@ -141,6 +145,19 @@ export class TrafficGroup {
     return isCapturing(this.role) ? this.role.gap : 0;
   }
 
+  /** As in `TenureContext`. */
+  get vipStamps(): readonly string[] | null {
+    if (!this.#policy.movesVips) return [];
+    if (!this.activity.mastering) return null;
+    const times = [...(this.#context.addresses.creationTimes?.() ?? [])];
+    return times.filter(([it]) => this.virtualAddresses.has(it)).map((it) => it.join(' '));
+  }
+
+  get #followsVips(): boolean {
+    const isRouted = this.#roleOptions.isAsymmetric || this.#context.steering() !== null;
+    return this.#policy.movesVips && !isRouted && !this.parts.forwarders.isShared;
+  }
+
   get #isBackup(): boolean {
     return (
       (this.role.name === 'standby' || this.role.name === 'syncing') && !this.activity.mastering
@@ -154,8 +171,9 @@ export class TrafficGroup {
 
   get pathSettings(): GroupSettings {
     const { epoch } = this.#context.state.group(this.name);
-    const { capture, isForwarding, reconciler, promotion, forwarders } = this.parts;
-    const hasKeptVips = this.isActive && this.activity.mastering && !promotion.wasBackup;
+    const { capture, isForwarding, reconciler, tenure, forwarders } = this.parts;
+    const isOnlyForwarder = this.activity.mastering && this.#followsVips;
+    const isAuthoritative = isOnlyForwarder || (this.isActive && !forwarders.isShared);
     return {
       mode: this.applier.mode,
       epoch: epochOf(this.role) || epoch,
@@ -163,7 +181,8 @@ export class TrafficGroup {
       isMaster: this.activity.mastering,
       forwards: isForwarding(),
       wasMaster: reconciler.wasMaster,
-      hasResumed: promotion.hasResumed && hasKeptVips && !forwarders.isShared,
+      hasResumed: tenure.isResumed && tenure.isUnrivaled && isAuthoritative,
+      isOnlyForwarder,
       resyncedLosses: reconciler.resyncedLosses,
       isTableFull: capture.isFull,
     };
@@ -198,7 +217,7 @@ export class TrafficGroup {
     const noteVips = (): void => {
       this.parts.forwarding.check();
       if (this.activity.mastering) this.parts.reconciler.wasMaster = true;
-      else if (this.#policy.movesVips) this.parts.promotion.wasBackup = true;
+      this.parts.tenure.check();
     };
     this.reach?.start();
     this.activity.onChange(() => {
@@ -267,9 +286,10 @@ export class TrafficGroup {
   /** The log has accepted an activation. */
   onActivation(node: string, index: number, before: GroupState): void {
     if (node === this.#options.node) {
-      this.parts.promotion.before = before;
+      this.parts.tenure.inferFrom(before, index);
       this.parts.reconciler.wasMaster = true;
     }
+    this.parts.tenure.check();
     this.reach?.check();
     this.dispatch({ kind: 'activation', index, before });
   }
@@ -292,7 +312,6 @@ export class TrafficGroup {
 
   /** Resolves when the old table is no longer needed. */
   onRestoring(): Promise<void> {
-    this.#beforeSnapshot = this.#context.state.group(this.name);
     this.dispatch({ kind: 'restoring' });
     this.applier.reset();
     if (!this.activity.mastering && !this.parts.isForwarding())
@@ -300,11 +319,9 @@ export class TrafficGroup {
     return this.parts.promotion.forgetTable((row) => this.parts.changes.flowRemoved(row));
   }
 
-  /** If the snapshot has hidden only this node's own activation, no other kernel has been authoritative meanwhile. */
   onRestored(): void {
-    const { node, epoch } = this.#context.state.group(this.name);
-    if (node === this.#options.node && this.#beforeSnapshot?.epoch === epoch - 1)
-      this.parts.promotion.before = this.#beforeSnapshot;
+    this.parts.tenure.check();
+    this.parts.tenure.flagRows();
     this.dispatch({ kind: 'restored' });
   }
 
@@ -320,7 +337,7 @@ export class TrafficGroup {
   onVipAdded(): void {
     this.parts.capture.destroys.onVip(true);
     if (this.role.name !== 'active' || !this.parts.capture.destroys.areSuspended) return;
-    this.parts.promotion.wasBackup = true;
+    this.parts.tenure.end();
     this.dispatch({ kind: 'sequence-lost' });
   }
 
@@ -412,6 +429,8 @@ export class TrafficGroup {
     if (input.kind === 'activation' || this.#publishedActive !== this.#activeNode)
       this.#context.publish();
     this.#publishedActive = this.#activeNode;
+    this.parts.promotion.check();
+    this.#revokedExpiry.check();
     this.parts.schedule.check(this.activity.state === 'MASTER');
   }
 

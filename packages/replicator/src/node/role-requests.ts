@@ -1,12 +1,11 @@
 import { CommandKind, encodeCommand } from '../log/command.ts';
 import type { ReplicatorOptions } from '../options.ts';
-import type { Effect, Input, Role, RoleState } from '../role/state.ts';
+import type { Effect, Input, Role } from '../role/state.ts';
 import type { FirewallContext, GroupParts } from './group-parts.ts';
 
 interface Group {
   readonly name: string;
   readonly role: Role;
-  readonly state: Readonly<RoleState>;
   readonly parts: GroupParts;
   dispatch(input: Input): void;
   settle(): Promise<boolean>;
@@ -37,7 +36,9 @@ export class RoleRequests {
 
   async promote(epoch: number): Promise<void> {
     try {
-      await this.#group.parts.promotion.run(this.#group.state.table === 'confirmed');
+      await this.#group.parts.promotion.run();
+      // An active node takes every commit for its own, and would skip the former MASTER's last closes.
+      await this.#context.path.written();
     } catch (error) {
       this.#context.logger.error({ err: error }, 'Could not become active; trying again');
       throw error;

@@ -1,4 +1,4 @@
-import type { FlowFields } from '@raftwall/flow-table';
+import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { Domain } from '../flows/domain.ts';
 import { sameKey } from '../flows/flow-place.ts';
@@ -7,7 +7,7 @@ import { ReplicationRules } from '../flows/replication-rules.ts';
 import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
 import { Admission } from './admission.ts';
-import type { FromPath, GroupSettings, PathSettings } from './channel.ts';
+import type { FromPath, GroupSettings, KeyChange, PathSettings } from './channel.ts';
 import { GenerationClock } from './generation-clock.ts';
 import { Hold } from './hold.ts';
 import { NewEntries } from './new-entries.ts';
@@ -66,6 +66,8 @@ export class PathContext {
   /** Read once for each batch of work. */
   nowMs: number;
   readonly selectors: GroupSelectors;
+  /** A copy of the node's `RevokedKeys`. */
+  readonly #revoked = new Set<string>();
 
   constructor(options: ReplicatorOptions, ports: PathPorts, setup: PathSetup) {
     const { replication = replicationDefaults, groups } = options;
@@ -132,6 +134,19 @@ export class PathContext {
       isReplicated: (flow) => this.groupOf(flow) >= 0,
       isAdmitted: (flow) => admission.isAdmitted(flow),
     }));
+  }
+
+  changeRevoked(changes: readonly KeyChange[]): void {
+    for (const [key, isRevoked] of changes) {
+      if (isRevoked) this.#revoked.add(key);
+      else this.#revoked.delete(key);
+    }
+  }
+
+  /** Whether another firewall's record with this key can only be of a connection that was deleted here. */
+  isRevoked(key: FlowKeyProbe, group: number): boolean {
+    if (this.#revoked.size === 0 || !this.role(group).isOnlyForwarder) return false;
+    return this.#revoked.has(key.text());
   }
 
   isActive(group: number): boolean {

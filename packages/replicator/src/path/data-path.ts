@@ -1,5 +1,6 @@
 import { TcpState } from '@raftwall/netlink/constants';
 import {
+  type GroupSettings,
   PathEvent,
   type PathRequest,
   type PathResult,
@@ -53,6 +54,9 @@ export class DataPath {
         break;
       case 'restored':
         rounds.add(() => rounds.commits.restart(message.index));
+        break;
+      case 'revoked':
+        rounds.context.changeRevoked(message.changes);
         break;
       case 'watch':
         rounds.add(() => watch(rounds.context, message.isOn));
@@ -117,6 +121,11 @@ function watch(context: PathContext, isOn: boolean): void {
   feed.expedite();
 }
 
+/** The active node learns of a move from VRRP or from the next activation, whichever comes first. */
+function hasTrafficLeft(was: GroupSettings, is: GroupSettings): boolean {
+  return was.mode === 'active' && (is.mode !== 'active' || (was.isMaster && !is.isMaster));
+}
+
 function follow(rounds: Rounds, settings: PathSettings): void {
   const { context, peers } = rounds;
   const before = context.settings;
@@ -130,6 +139,8 @@ function follow(rounds: Rounds, settings: PathSettings): void {
     // The VIPs have come, and the active node may not know that yet.
     if (settings.groups.some((it, at) => it.isMaster && !before.groups[at]!.isMaster))
       rounds.peerRecords.alarm.set(context.nowMs);
+    for (const [group, is] of settings.groups.entries())
+      if (hasTrafficLeft(before.groups[group]!, is)) rounds.reports.handOver(group);
     context.records.forEach((record) => {
       const [was, is] = [before.groups[record.group]!, settings.groups[record.group]!];
       if (record.isCovered) return;

@@ -184,9 +184,10 @@ export class LocalEvents {
     const context = this.#context;
     const { records, generations } = context;
     if (known === undefined) {
-      const isLeftToLog = context.logs(group) && !context.settings.commitsRarely;
-      if (isLeftToLog || context.admission.rules.of(entry).mode === 'none') return 0;
+      // The epoch may end before a close is committed, and no later packet repeats it.
       const isClosing = isClosingTcp(entry);
+      const isLeftToLog = !isClosing && context.logs(group) && !context.settings.commitsRarely;
+      if (isLeftToLog || context.admission.rules.of(entry).mode === 'none') return 0;
       const record = this.#add(entry, group, 0, isClosing ? 0 : generations.next());
       if (isClosing) this.#publish(record, false);
       else this.#lookUp(record);

@@ -69,6 +69,11 @@ export class PathClient {
     return this.#request({ kind: 'write', records, outageSeconds }) as Promise<Int32Array>;
   }
 
+  /** Resolves when the commits so far have reached the pending records, and those the kernel. */
+  async written(): Promise<void> {
+    await this.write(this.#keys);
+  }
+
   /** @param event `PathEvent.expected` or `unexpected`. @returns their errnos */
   expect(event: number, expectations: readonly ExpectationFields[]): Promise<Int32Array> {
     for (const it of expectations) this.#keys.addExpectation(it, event);

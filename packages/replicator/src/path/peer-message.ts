@@ -37,6 +37,8 @@ export const Verdict = {
   /** Only for rows, and never sent: the kernel has no capacity, or the row lacks its sequence offsets. */
   full: 6,
   incomplete: 7,
+  /** An operator or a program has deleted the connection on the MASTER. Releases before 0.5.0 take it for a conflict. */
+  revoked: 8,
 } as const;
 
 /** A record takes up to three messages of one kernel batch. */

@@ -101,6 +101,7 @@ export class PeerRecords {
     if (tag <= 0 && flow.protocol !== Protocol.tcp && this.#hasWaited(message))
       return Verdict.later;
     const known = records.find(this.#key.set(flow));
+    if (context.isRevoked(this.#key, group)) return Verdict.revoked;
     const generation = this.#generationOf(message, known, flow, tag);
     if (generation === null || known?.entry === 'partial') return Verdict.later;
     // A snapshot has hidden that commit from the sender.

@@ -42,6 +42,9 @@ export function planRow(row: Wanted, found: Found | null, role: Role): Decision 
       ? write('update', flow, role)
       : lookUp;
   }
+  // A MASTER had the entry, so it has just ended here.
+  if (mode === 'addOnly' && reason === Reason.changed && isClosingTcp(flow) && found.same === null)
+    return refuse(Verdict.obsolete);
   return (
     (found.same && keepSameKey(row, found.same, role)) ??
     (found.other && keepOther(row, found.other, found.otherKey, role)) ??
@@ -100,13 +103,19 @@ function keepSameKey(row: Wanted, entry: FlowFields, role: Role): Decision | nul
     return keepIfLater(row, entry, role);
   if (mode === 'addOnly') {
     if (hold.isEarlierUse(entry, flow)) return null;
-    if (hasSameNat) return nothing;
+    if (hasSameNat) return hasMissedClose(row, entry, role) ? write('update', flow, role) : nothing;
     return masterKeeps(row, entry, row, role) ? refuse(Verdict.originalInUse) : null;
   }
   if (!hasSameNat) return row.isRecent ? refuse(Verdict.later) : null;
   // An update could not reset the windows and flags of an earlier connection.
   if (isClosingTcp(entry) && !isClosingTcp(flow)) return null;
   return (forwards ? reportPackets(row, entry, role) : null) ?? follow(flow, entry, role);
+}
+
+/** Whether a MASTER's entry is the open copy of a connection that closed before the VIPs came. No packet would ever close it. */
+function hasMissedClose(row: Wanted, entry: FlowFields, { events }: Role): boolean {
+  const isCopy = events === 'complete' && !row.isNew && !checksWindows(entry);
+  return isCopy && isClosingTcp(row.flow) && !isClosingTcp(entry);
 }
 
 /** Two connections have one key, and the entry's has no generation. It wins if it has had a packet since the row's began. */

@@ -61,6 +61,15 @@ export class Reports {
     if (this.gathered.has(record)) this.#sendGathered();
   }
 
+  /** The traffic has left this active node. The next activation may overtake its last batch, so the closes in that are sent directly. */
+  handOver(group: number): void {
+    this.#context.records.forEach((record) => {
+      if (record.group === group && record.isLocal && record.phase > TcpState.established)
+        this.gathered.add(record);
+    });
+    this.#sendGathered();
+  }
+
   /** Every `repeatMs` while there are records. */
   sweep(): void {
     const { records, feed, nowMs, settings } = this.#context;

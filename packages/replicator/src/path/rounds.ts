@@ -41,7 +41,7 @@ export class Rounds {
   readonly commits: Commits;
   readonly local: LocalEvents;
   readonly #batch: FlowBatch;
-  readonly #reports: Reports;
+  readonly reports: Reports;
   readonly #freeze: FreezeWatch;
   readonly #writer: KernelWriter;
   readonly peerRecords: PeerRecords;
@@ -63,9 +63,9 @@ export class Rounds {
     this.#batch = batch;
     this.peers = new Peers(context, (bytes) => this.onPeerMessage(bytes));
     this.commits = new Commits(context);
-    this.#reports = new Reports(context, this.peers);
+    this.reports = new Reports(context, this.peers);
     this.#freeze = new FreezeWatch(clock, () => this.sweep());
-    this.local = new LocalEvents(context, this.#reports, this.#freeze, (key, kind, entry) => {
+    this.local = new LocalEvents(context, this.reports, this.#freeze, (key, kind, entry) => {
       this.#writer.onEvent(key, kind, entry);
       if (kind !== KernelEventKind.new) return;
       this.#oneWay.onNew(key, entry);
@@ -120,7 +120,7 @@ export class Rounds {
 
   sweep(): void {
     this.add(() => {
-      this.#reports.sweep();
+      this.reports.sweep();
       // After a failure a resync finds them.
       return this.#oneWay.check().catch(() => undefined);
     });
@@ -284,7 +284,7 @@ export class Rounds {
     if (settings.needsLog && records.unsent.size > 0) feed.expedite();
     if (nowMs >= this.#sendAtMs) {
       if (settings.isSteered && records.unsent.size > 0) this.#sendAtMs = nowMs + ownerGapMs;
-      this.#reports.send();
+      this.reports.send();
     } else if (records.unsent.size > 0) this.#sendAlarm.set(this.#sendAtMs);
     feed.check(nowMs);
     this.#alarm.set(records.size > 0 || feed.hasUnreported ? nowMs + repeatMs : this.#oneWay.dueMs);

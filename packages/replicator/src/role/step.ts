@@ -317,10 +317,11 @@ function requestWork(turn: Turn): void {
   const { options, state, facts, group, effects } = turn;
   const { role, readiness } = state;
   if (role.name === 'stopped') return;
+  const awaitsPromotion = role.name === 'claiming' && state.hasQuorum;
   if (role.name === 'promoting') effects.push({ kind: 'promote', epoch: role.epoch });
   else if (role.name === 'demoting' && !role.isSettled) {
     effects.push({ kind: 'settle', epoch: role.epoch });
-  } else if (role.name !== 'claiming' && state.injection === 'addOnly') {
+  } else if (!awaitsPromotion && state.injection === 'addOnly') {
     if (state.table === 'confirmed' && !isRestoring(facts)) effects.push({ kind: 'fill' });
   }
   if (!state.hasQuorum) return;

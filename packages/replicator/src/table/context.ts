@@ -8,6 +8,8 @@ import type { PathClient } from '../path/path-client.ts';
 import type { Room } from '../path/room.ts';
 import type { KernelView } from '../ports.ts';
 import type { Input } from '../role/state.ts';
+import type { RevokedKeys } from './ended/revoked-keys.ts';
+import type { Tenure } from './ended/tenure.ts';
 
 /** With steering, all packets of a flow pass one firewall: its owner. */
 interface FlowOwners {
@@ -28,6 +30,12 @@ export interface TableContext extends NodeContext {
   readonly domain: Domain;
   readonly admission: Admission;
   readonly room: Room;
+  readonly tenure: Tenure;
+  readonly revoked: RevokedKeys;
+  /** Whether the row is of this group. */
+  readonly isOwnRow: (slot: number) => boolean;
+  /** From the first sign of MASTER on. */
+  readonly isMaster: () => boolean;
   readonly errnoName: (errno: number) => string;
   readonly steering: () => FlowOwners | null;
   readonly isReady: () => boolean;

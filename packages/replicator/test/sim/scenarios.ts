@@ -56,6 +56,10 @@ const scenarios: Readonly<Record<string, readonly string[]>> = {
     'clock behind',
     'long outage',
   ],
+  ended:
+    testSize === 'gate'
+      ? ['lone-master']
+      : ['lone power cut', 'lone power cut, both boot', 'peer away for days'],
   sync: [
     'reply held for the kernels',
     'reply held until the commit',

@@ -1,12 +1,13 @@
 /** The seeds of each kind of site in the long test. The other sizes have the same proportions. */
 export const seedCounts: Readonly<Record<string, number>> = {
-  async: 2_050,
+  async: 1_650,
   'async-pair': 200,
   'async-reuse': 100,
   'async-pair-reuse': 50,
   'async-mixed': 150,
   'async-long-faults': 100,
   'async-blackout': 250,
+  ended: 400,
   sync: 600,
   'sync-pair': 50,
   'sync-reuse': 50,

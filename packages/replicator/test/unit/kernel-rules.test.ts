@@ -195,19 +195,21 @@ describe('K5 absolute operations', () => {
 });
 
 describe('K8 promotion', () => {
-  it('K8 promotion has an order: from the first sign of MASTER the applier only adds', async () => {
+  it('K8 promotion has an order: from the first sign of MASTER the applier only adds and closes', async () => {
     const cluster = await activeCluster();
     const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
     fw1.kernel.born(flowOf({ sport: 1 }));
     fw1.kernel.born(flowOf({ sport: 2 }));
+    fw1.kernel.born(flowOf({ sport: 4 }));
     await cluster.clock.advance(100);
     fw2.setMastering(true);
     fw2.kernel.log.length = 0;
+    fw1.kernel.changed(flowOf({ sport: 4, mark: 7 }));
     fw1.kernel.changed(flowOf({ sport: 1, state: 7 }));
     fw1.kernel.died(flowOf({ sport: 2 }));
     fw1.kernel.born(flowOf({ sport: 3 }));
     await cluster.clock.advance(100);
-    expect(fw2.kernel.log).toEqual(['create 3']);
+    expect(fw2.kernel.log.toSorted()).toEqual(['create 3', 'update 1']);
     expect(fw2.kernel.has(flowOf({ sport: 2 }))).toBe(true);
   });
 

@@ -149,7 +149,17 @@ const cases = {
   },
   changed: {
     'on a standby': ['update', { flow: closed }],
-    'on a MASTER': ['nothing', { ...master, flow: closed, same: own(tcp()) }],
+    'it has closed, and a MASTER has its open copy': [
+      'update',
+      { ...master, flow: closed, same: copy(tcp()) },
+    ],
+    'otherwise on a MASTER': [
+      'nothing',
+      { ...master, flow: closed },
+      { ...master, flow: closed, same: own(tcp()) },
+      { ...master, ...lost, flow: closed, same: copy(tcp()) },
+      { ...master, isNew: true, flow: closed, same: copy(tcp()) },
+    ],
     'a stray entry is pending': [
       'replace',
       {

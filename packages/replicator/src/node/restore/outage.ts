@@ -1,21 +1,39 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { TcpState } from '@raftwall/netlink/constants';
+import { stageOf } from '../../flows/flow-progress.ts';
 import type { RestoreStatus } from '../../operator/views/status.ts';
+import type { Hold } from '../../path/hold.ts';
 import type { LocalDisk, RestoreRecord } from '../../ports.ts';
 
 /** The longest outage of all firewalls after which flows are restored. TCP gives up at about that time. */
 export const restoreWithinSecondsDefault = 900;
 
-/** The time since the node was last in sync, rounded up. */
-export function outageSecondsOf({ stamp, wallMs }: LocalDisk): number {
-  return Math.ceil((wallMs() - (stamp?.synced?.wallMs ?? 0)) / 1_000);
+/** The two sources of a restore, by their times in the stamp: the stored table, and the flows that a lone MASTER has saved. */
+export type Source = 'synced' | 'saved';
+
+/** The time since the source was current, rounded up. */
+export function outageSecondsOf({ stamp, wallMs }: LocalDisk, source: Source = 'synced'): number {
+  return Math.ceil((wallMs() - (stamp?.[source]?.wallMs ?? 0)) / 1_000);
 }
 
-/** Why the stored flows must stay out of the kernel; null if they may go in. */
-export function refusalOf(disk: LocalDisk, withinSeconds: number): RestoreStatus | null {
+/** The time that a stored flow has left after the outage; 0 if it has closed or expired. A half-closed connection still carries data. */
+export function secondsAfter(outageSeconds: number, flow: FlowFields, hold: Hold): number {
+  if (stageOf(flow) >= TcpState.lastAck) return 0;
+  return Math.max(0, hold.storedSeconds(flow) - outageSeconds);
+}
+
+/** Why the source's flows must stay out of the kernel; null if they may go in. */
+export function refusalOf(
+  disk: LocalDisk,
+  withinSeconds: number,
+  source: Source,
+): RestoreStatus | null {
   const { stamp } = disk;
+  const last = stamp?.[source];
   if (withinSeconds === 0) return notRestored('off', 'kernel.restoreWithinSeconds is 0');
-  if (!stamp?.synced) return notRestored('no-record', 'the time of the last sync is not on disk');
-  const seconds = outageSecondsOf(disk);
-  if (!disk.isClockReliable || disk.wallMs() < stamp.synced.wallMs)
+  if (!last) return notRestored('no-record', 'the time of the last sync is not on disk');
+  const seconds = outageSecondsOf(disk, source);
+  if (!disk.isClockReliable || disk.wallMs() < last.wallMs)
     return notRestored(
       'clock',
       'the clock is behind or not set, so the outage has no known length',
@@ -24,7 +42,7 @@ export function refusalOf(disk: LocalDisk, withinSeconds: number): RestoreStatus
     const cause = `the last sync was ${seconds} s before, and kernel.restoreWithinSeconds is ${withinSeconds}`;
     return { ...notRestored('too-old', cause), outageSeconds: seconds };
   }
-  if (disk.applied().index < stamp.applied.index)
+  if (source === 'synced' && disk.applied().index < stamp.applied.index)
     return notRestored('failed', 'the stored table is incomplete');
   return null;
 }

@@ -13,8 +13,12 @@ import {
   refusalOf,
   restored,
   restoreWithinSecondsDefault,
+  type Source,
 } from './outage.ts';
 import { RestoredRows } from './restored-rows.ts';
+import { SavedFlows } from './saved-flows.ts';
+import type { SavedState } from './saved-pages.ts';
+import { writeSavedFlows } from './saved-restore.ts';
 import { StampKeeper } from './stamp.ts';
 import { storedEnds } from './stored-ends.ts';
 
@@ -30,6 +34,7 @@ const triesMax = 5;
 export class Restore {
   readonly stamps: StampKeeper;
   readonly poll: KernelPoll;
+  readonly saved: SavedFlows;
   phase: RestorePhase = 'none';
   /** null if this run of the daemon does not follow a boot. */
   status: RestoreStatus | null = null;
@@ -37,6 +42,8 @@ export class Restore {
   readonly #context: FirewallContext;
   readonly #disk: LocalDisk;
   readonly #groups: readonly TrafficGroup[];
+  /** As the last boot has left it, until it is written. null if the file is damaged. */
+  #savedState: SavedState | null = null;
   #onCheck: (() => void) | null = null;
 
   constructor(
@@ -51,12 +58,29 @@ export class Restore {
     this.#groups = groups;
     const isInSync = (): boolean => this.#isInSync;
     this.stamps = new StampKeeper(options.kernelIncarnation, { ...context, disk, isInSync });
-    this.poll = new KernelPoll(options.node, context, () => this.stamps.hasFlows);
+    this.poll = new KernelPoll(options.node, context, () => ({
+      hasFlows: this.stamps.hasFlows,
+      savedWallMs: this.#wantsVips ? Math.floor(this.#lastWallMs) : 0,
+    }));
+    this.saved = new SavedFlows(options, {
+      ...context,
+      store: disk.master,
+      stamps: this.stamps,
+      groups,
+      isInSync,
+      isRestoring: () => this.status?.outcome === 'running',
+    });
+  }
+
+  /** Call it before the kernel's events arrive. */
+  async load(): Promise<void> {
+    this.#savedState = await this.saved.load(this.#source === 'saved');
   }
 
   /** Call it before the traffic groups start, so that none claims its epoch first. */
   start(): void {
     const isResumed = this.#disk.stamp?.restored?.kernel === this.#options.kernelIncarnation;
+    for (const { activity } of this.#groups) activity.onChange(() => this.saved.check());
     if (!this.#followsBoot) return;
     this.phase = 'pending';
     this.status = {
@@ -69,11 +93,15 @@ export class Restore {
         if (this.status?.outcome !== 'restored')
           this.#report(notRestored('failed', 'an error occurred, which the log names'));
       })
-      .then(() => this.#enter('none'));
+      .then(() => {
+        this.#savedState = null;
+        this.#enter('none');
+      });
   }
 
   /** Call it twice a second, and when the log or the members have changed. */
   check(): void {
+    this.saved.check();
     this.stamps.check();
     this.#onCheck?.();
   }
@@ -86,8 +114,35 @@ export class Restore {
     return applier.writesKernel && lastKernel !== undefined && lastKernel !== kernelIncarnation;
   }
 
+  /** The newest state of an earlier kernel. A release before 0.5.0 leaves an outdated time of the saved flows in the stamp. */
+  get #source(): Source {
+    const { saved, synced } = this.#disk.stamp ?? {};
+    const isNewer = saved !== undefined && saved.wallMs >= (synced?.wallMs ?? 0);
+    return isNewer && saved.kernel !== this.#options.kernelIncarnation ? 'saved' : 'synced';
+  }
+
+  get #lastWallMs(): number {
+    return this.#disk.stamp?.[this.#source]?.wallMs ?? 0;
+  }
+
+  /** Only this firewall has its saved flows and deletes, and it does not outrank the others yet. */
+  get #wantsVips(): boolean {
+    const hasFlows = this.status?.outcome === 'running' || this.status?.outcome === 'restored';
+    const hasWon = this.#groups.every((it) => it.activity.mastering && it.state.trackValue > 0);
+    return this.#source === 'saved' && hasFlows && !hasWon && !this.stamps.hasFlows;
+  }
+
   get #refusal(): RestoreStatus | null {
-    return refusalOf(this.#disk, this.#options.restoreWithinSeconds ?? restoreWithinSecondsDefault);
+    // The stored table is no substitute: it has the connections that were deleted since.
+    const isWhole = this.#savedState !== null && this.#disk.stamp?.saved?.isWhole;
+    if (this.#source === 'saved' && !isWhole)
+      return notRestored('failed', 'the saved flows are damaged or incomplete');
+    return this.#refusalOf(this.#source);
+  }
+
+  #refusalOf(source: Source): RestoreStatus | null {
+    const { restoreWithinSeconds = restoreWithinSecondsDefault } = this.#options;
+    return refusalOf(this.#disk, restoreWithinSeconds, source);
   }
 
   get #isCaughtUp(): boolean {
@@ -117,14 +172,46 @@ export class Restore {
     const { table, appliedIndex } = this.#context;
     if (!(await this.#isNeeded())) return;
     const rows = this.#makeRows(appliedIndex());
+    const outageSeconds = outageSecondsOf(this.#disk, this.#source);
+    let saved = { written: 0, ended: 0 };
     await this.#write(
       () => !this.#isReplacing,
-      () => rows.writeStored(storedEnds(this.#disk.log, appliedIndex(), table)),
+      async () => {
+        if (this.#source === 'saved') saved = await this.#writeSaved(outageSeconds);
+        if (this.#source === 'saved' && this.#refusalOf('synced') !== null) this.#beginTenures();
+        else await rows.writeStored(storedEnds(this.#disk.log, appliedIndex(), table));
+      },
     );
-    const { index, written, ended, outageSeconds } = rows;
-    await this.stamps.noteRestored({ index, written, ended, outageSeconds });
-    this.#report(restored(rows));
+    this.#savedState = null;
+    const record = {
+      index: rows.index,
+      written: saved.written + rows.written,
+      ended: saved.ended + rows.ended,
+      outageSeconds,
+    };
+    await this.stamps.noteRestored(record);
+    this.#report(restored(record));
     await this.#finish(rows);
+  }
+
+  /** The earlier kernel's tenure goes on, so the rows that it had are not written. */
+  #writeSaved(outageSeconds: number): ReturnType<typeof writeSavedFlows> {
+    const { flows, tenures } = this.#savedState!;
+    for (const { name, parts } of this.#groups) {
+      const record = Object.hasOwn(tenures, name) ? tenures[name] : null;
+      if (record) parts.tenure.beginRestored(record);
+    }
+    return writeSavedFlows(flows, outageSeconds, this.#groups, this.#context);
+  }
+
+  /** From now on, a row that the kernel lacks has ended. */
+  #beginTenures(): void {
+    const index = this.#context.appliedIndex();
+    for (const { parts } of this.#groups) {
+      const sinceIndex = parts.tenure.record?.sinceIndex ?? index;
+      parts.tenure.beginRestored({ sinceIndex, filledIndex: index });
+      parts.promotion.forget();
+    }
   }
 
   /** The daemon has restarted after the restore. Flows may have closed or been deleted since, so nothing is written twice. */
@@ -153,9 +240,8 @@ export class Restore {
         await rows.deleteOutdated();
         // A kernel has been running after all. The table is then current, and a resync or a promotion writes all of it.
         if (this.#isConfirmed || this.poll.holder !== undefined) return;
-        if (this.#refusal === null) await rows.writeNewer(outageSecondsOf(this.#disk));
-        for (const { parts } of this.#groups)
-          parts.promotion.restoredIndex = this.#context.appliedIndex();
+        if (this.#refusalOf('synced') === null) await rows.writeNewer(outageSecondsOf(this.#disk));
+        this.#beginTenures();
       },
     );
     await this.#until(() => this.#isVouched);
@@ -203,21 +289,31 @@ export class Restore {
 
   /** NTP and the rules may come after the daemon. Without its NAT rules, the kernel would forward a restored flow without NAT. */
   async #awaitMachine(mayWait: () => boolean): Promise<void> {
-    const { clock, logger, hooksWatch } = this.#context;
+    const { clock, logger } = this.#context;
     const endMs = clock.nowMs() + machineMsMax;
     let logged: string | null = null;
     while (mayWait() && clock.nowMs() < endMs) {
       const refusal = this.#refusal;
-      if (refusal !== null && refusal.outcome !== 'clock') return;
-      const reason =
-        refusal === null ? (hooksWatch.lack?.text ?? null) : 'the clock is not synchronized';
+      const reason = this.#reasonToWait(refusal);
       if (reason === null) return;
       if (reason !== logged) logger.info({ reason }, `The restore waits: ${reason}`);
       logged = reason;
       this.poll.ask();
       await pause(clock, machinePollMs);
-      if (refusal !== null) await this.#disk.checkClock?.();
+      if (refusal?.outcome === 'clock') await this.#disk.checkClock?.();
     }
+  }
+
+  #reasonToWait(refusal: RestoreStatus | null): string | null {
+    const { hooksWatch } = this.#context;
+    // Booted firewalls have equal ranks, so VRRP could choose the one that lacks the other's sessions and deletes.
+    const newer = this.poll.savedAfter(this.#lastWallMs);
+    if (newer !== undefined) return `${newer} has newer flows, and takes the VIPs first`;
+    if (refusal !== null)
+      return refusal.outcome === 'clock' ? 'the clock is not synchronized' : null;
+    const lack =
+      hooksWatch.lack ?? (this.#savedState && hooksWatch.lackFor(this.#savedState.flows));
+    return lack?.text ?? null;
   }
 
   /** Repeats the work if a snapshot or a failed send has interrupted it. */

@@ -5,9 +5,8 @@ import {
   FlowRecord,
   OperationWriter,
 } from '@raftwall/flow-table';
-import { TcpState } from '@raftwall/netlink/constants';
 import { sameKey, sameReply } from '../../flows/flow-place.ts';
-import { isClosingTcp, stageOf } from '../../flows/flow-progress.ts';
+import { isClosingTcp } from '../../flows/flow-progress.ts';
 import { SlotFlag } from '../../flows/local-flag.ts';
 import { copyOfFlow } from '../../flows/packed-flows.ts';
 import { checksWindows } from '../../flows/tcp-tracking.ts';
@@ -18,6 +17,7 @@ import type { KernelView, RestoreRecord } from '../../ports.ts';
 import type { Applier } from '../../table/inject/applier.ts';
 import { FlowKeyList } from '../../table/resync/flow-key-list.ts';
 import { TimeSlice } from '../../table/resync/time-slice.ts';
+import { secondsAfter } from './outage.ts';
 
 export interface RestoredRowsDependencies extends NodeContext {
   readonly kernel: KernelView;
@@ -123,9 +123,8 @@ export class RestoredRows implements RestoreRecord {
     table.read(slot, row);
     const applier = applierOf(row);
     if (applier === undefined) return;
-    const leftSeconds = applier.hold.storedSeconds(row) - this.outageSeconds;
-    // A half-closed connection still carries data.
-    if (leftSeconds <= 0 || stageOf(row) >= TcpState.lastAck) {
+    const leftSeconds = secondsAfter(this.outageSeconds, row, applier.hold);
+    if (leftSeconds === 0) {
       this.ended += 1;
       return;
     }

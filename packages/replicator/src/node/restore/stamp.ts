@@ -16,7 +16,9 @@ export class StampKeeper {
   readonly #kernel: string;
   readonly #dependencies: StampKeeperDependencies;
   #stamp: Stamp;
+  /** Of the last write that has begun, and of the last that has ended. */
   #written: Stamp;
+  #durable: Stamp;
   #writtenAtMs = Number.NEGATIVE_INFINITY;
   #urgentIndex = 0;
   /** null until the first check: a start replays batches before that. */
@@ -32,11 +34,25 @@ export class StampKeeper {
       synced: null,
     };
     this.#written = this.#stamp;
+    this.#durable = this.#stamp;
   }
 
   /** Whether the running kernel has been in sync, under this daemon or an earlier one. */
   get hasFlows(): boolean {
     return this.#stamp.synced?.kernel === this.#kernel;
+  }
+
+  /** Whether a boot may still restore the saved flows. */
+  get namesSaved(): boolean {
+    return Boolean(this.#stamp.saved ?? this.#durable.saved);
+  }
+
+  /** The saved flows are as current as their pace allows. @param isWhole false after a failed write */
+  noteSaved(isWhole: boolean): void {
+    const isNews = this.#stamp.saved?.isWhole !== isWhole;
+    const saved = { wallMs: this.#dependencies.disk.wallMs(), kernel: this.#kernel, isWhole };
+    this.#stamp = { ...this.#stamp, saved };
+    if (isNews) void this.flush();
   }
 
   noteRestored(record: RestoreRecord): Promise<void> {
@@ -86,6 +102,7 @@ export class StampKeeper {
     });
     await this.#writing;
     this.#writing = null;
+    this.#durable = this.#written;
   }
 
   #update(): void {
@@ -93,7 +110,8 @@ export class StampKeeper {
     const applied = disk.applied();
     // After a damaged checkpoint the table is behind the stamp. A lower index would make that table look complete.
     if (applied.index > this.#stamp.applied.index) this.#stamp = { ...this.#stamp, applied };
-    if (isInSync())
-      this.#stamp = { ...this.#stamp, synced: { wallMs: disk.wallMs(), kernel: this.#kernel } };
+    if (!isInSync()) return;
+    const { saved: _, ...stamp } = this.#stamp;
+    this.#stamp = { ...stamp, synced: { wallMs: disk.wallMs(), kernel: this.#kernel } };
   }
 }

@@ -83,9 +83,20 @@ export class HooksWatch {
         text: 'connection tracking in the kernel has not been checked yet',
       };
     if (this.forwardingLack !== null) return { reason: 'no-forwarding', text: this.forwardingLack };
+    return this.#lackOf(this.#examples);
+  }
+
+  /** The same for the flows of another table, judged by its first page. */
+  lackFor(table: WatchedTable): KernelLack | null {
+    const examples = this.#examples.map((it) => ({ ...it, slot: -1 }));
+    table.forEachPage(0, pageRows, (slot) => this.#offer(table, slot, examples));
+    return this.#lackOf(examples);
+  }
+
+  #lackOf(examples: readonly Example[]): KernelLack | null {
     const hooks = this.#hooks;
     if (hooks === null) return null;
-    const lacking = this.#examples.find((it) => it.slot >= 0 && it.isServed(hooks) !== true);
+    const lacking = examples.find((it) => it.slot >= 0 && it.isServed(hooks) !== true);
     if (lacking === undefined) return null;
     const text = `the table has ${lacking.name} flows and ${lacking.lack}; load the firewall's rules`;
     return { reason: lacking.reason, text };
@@ -117,13 +128,15 @@ export class HooksWatch {
       if (example.slot >= 0 && !this.#isExample(example, example.slot)) example.slot = -1;
     }
     if (this.#examples.every(({ slot }) => slot >= 0)) return;
-    const next = table.forEachPage(this.#cursor, pageRows, (slot) => this.#offer(slot));
+    const next = table.forEachPage(this.#cursor, pageRows, (slot) =>
+      this.#offer(table, slot, this.#examples),
+    );
     this.#cursor = Math.max(0, next);
   }
 
-  #offer(slot: number): void {
-    this.#dependencies.table.read(slot, this.#flow);
-    for (const example of this.#examples) {
+  #offer(table: WatchedTable, slot: number, examples: readonly Example[]): void {
+    table.read(slot, this.#flow);
+    for (const example of examples) {
       if (example.slot < 0 && example.matches(this.#flow)) example.slot = slot;
     }
   }

@@ -6,8 +6,7 @@ import { Reason } from '../../path/plan-facts.ts';
 import type { TableContext } from '../context.ts';
 import type { Applier } from './applier.ts';
 
-/** `wasBackup`: the VIPs have left since this node was last active, and its masqueraded flows with them. */
-type Context = TableContext & { readonly applier: Applier; readonly wasBackup: () => boolean };
+type Context = TableContext & { readonly applier: Applier };
 
 /** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s, and a commit follows within a second. */
 const expiredSecondsMax = 23;
@@ -23,19 +22,22 @@ export class CommittedChanges {
 
   flowTouched(slot: number): void {
     // A standby's hold outlasts what the flow has left; only a comparison renews it (rule K14).
-    const { mode } = this.#context.applier;
-    if (mode === 'active') this.#markOwn(slot, false);
-    else if (mode === 'addOnly') this.flowChanged(slot, false, '');
-    else this.#revive(slot);
+    const { applier, tenure } = this.#context;
+    if (applier.mode === 'active') this.#markOwn(slot, false);
+    else if (applier.mode !== 'addOnly') this.#revive(slot);
+    else if (!tenure.isOwnEpoch) this.#queue(slot, false);
   }
 
-  /** @param source the node whose kernel reported it */
-  flowChanged(slot: number, replaced: boolean, source: string): void {
+  /** A row that this kernel has had in its tenure is not written again. If its entry is gone, the flow has ended. */
+  flowChanged(slot: number, replaced: boolean): void {
+    const { table, applier, tenure } = this.#context;
+    const hasHad = applier.mode === 'active' || tenure.covers(table.localIndex(slot));
+    if (hasHad) this.#markOwn(slot, replaced);
+    else this.#queue(slot, replaced);
+  }
+
+  #queue(slot: number, replaced: boolean): void {
     const { applier } = this.#context;
-    if (applier.mode === 'active' || (this.#isOwn(source) && !this.#isHistory)) {
-      this.#markOwn(slot, replaced);
-      return;
-    }
     if (replaced) this.#context.table.setLocalFlags(slot, 0);
     else this.#revive(slot);
     if (!this.#isHistory) applier.enqueue(slot);
@@ -56,19 +58,10 @@ export class CommittedChanges {
     if (rival >= 0 && applier.mode === 'standby') applier.enqueue(rival);
   }
 
-  expectationChanged(
-    expectation: ExpectationFields,
-    change: 'expected' | 'gone',
-    source: string,
-  ): void {
-    if (this.#isOwn(source) || this.#isHistory) return;
-    this.#context.applier.expectationChanged(expectation, change);
-  }
-
-  /** Rule K8: what this kernel reported is not brought into it; if it is gone again, it has ended. */
-  #isOwn(source: string): boolean {
-    const { applier, options, wasBackup } = this.#context;
-    return source === options.node && applier.mode === 'addOnly' && !wasBackup();
+  expectationChanged(expectation: ExpectationFields, change: 'expected' | 'gone'): void {
+    const { applier, tenure } = this.#context;
+    const isOwn = applier.mode === 'addOnly' && tenure.isOwnEpoch;
+    if (!isOwn && !this.#isHistory) applier.expectationChanged(expectation, change);
   }
 
   /** Rule K8: a kernel that is only added to would keep every flow that has ended since. */

@@ -1,4 +1,5 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { isClosingTcp } from '../../flows/flow-progress.ts';
 import { KeyQueue } from '../../flows/key-queue.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { countBy } from '../../metrics.ts';
@@ -37,7 +38,7 @@ export class RowQueue extends KeyQueue {
   }
 
   async sendPage(rows: number): Promise<void> {
-    const { table, domain, appliedIndex, mode, write } = this.#context;
+    const { table, domain, revoked, appliedIndex, mode, write } = this.#context;
     const [sent, index, nowMs] = [new KeyQueue(Infinity), appliedIndex(), table.nowMs()];
     for (let left = Math.min(rows, this.count); left > 0; left -= 1) {
       const slot = this.#next();
@@ -45,10 +46,10 @@ export class RowQueue extends KeyQueue {
       const flags = table.localFlags(slot);
       const reason =
         this.#reason === Reason.changed && !(flags & inKernel) ? Reason.missing : this.#reason;
-      // The packets of a MASTER keep its entries current, and a flow that has ended there is over.
-      if (mode() === 'addOnly' && (reason === Reason.changed || flags & destroyedHere)) continue;
       table.read(slot, row, nowMs);
-      if (!domain.contains(row)) continue;
+      if (!domain.contains(row) || (mode() === 'addOnly' && masterSkips(row, reason, flags)))
+        continue;
+      if (revoked.has(row)) continue;
       page.add(row, reason + noteFactor * this.#notesOf(slot), table.generation(slot));
       sent.push(key);
     }
@@ -154,6 +155,11 @@ export class EndQueue {
     this.#pages.push(this.#last.take());
     this.#bytes += this.#pages.at(-1)!.length;
   }
+}
+
+/** The packets of a MASTER keep its open flows current, and a flow that has ended there is over. */
+function masterSkips(flow: FlowFields, reason: number, flags: number): boolean {
+  return (flags & destroyedHere) !== 0 || (reason === Reason.changed && !isClosingTcp(flow));
 }
 
 function countRefusal(verdict: number, { counters, room, errnoName }: InjectContext): void {

@@ -101,14 +101,15 @@ export class ActiveScan extends Scan<ActiveScanContext> {
 
   /** A flow has ended only if it was here, and was missed twice or seen to be destroyed. Or its own time has run out. */
   protected onMissing(slot: number, hasEvent: boolean): void {
-    const { table, applier, room, capture } = this.context;
+    const { table, applier, room, capture, revoked } = this.context;
     const flags = table.localFlags(slot);
     if (hasEvent || capture.window.pendingKind(this.key.set(this.row)) === PendingKind.delete)
       return;
     // Packets renew an established connection without the log. So it may live, and only lack its place here.
     const mayLive = (): boolean =>
       !this.#isOverdue || (room.shortage !== null && isEstablishedTcp(this.row));
-    if (!(flags & SlotFlag.seenInKernel) && mayLive()) applier.restore(slot);
+    if (revoked.has(this.row)) this.#gone.add(this.row);
+    else if (!(flags & SlotFlag.seenInKernel) && mayLive()) applier.restore(slot);
     else if (flags & (SlotFlag.missedOnce | SlotFlag.destroyedHere)) this.#gone.add(this.row);
     else {
       changeFlags(table, slot, SlotFlag.missedOnce);
@@ -176,7 +177,8 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     for (const flow of gone) {
       if (isOver() || touched.has(this.key.set(flow))) continue;
       this.counts.deleted += 1;
-      capture.reportGone(flow);
+      if (this.context.revoked.has(flow)) capture.deleted(flow);
+      else capture.reportGone(flow);
     }
     await this.afterPage();
     if (slice.isOver) await slice.next();

@@ -27,7 +27,8 @@ export class Inspection extends Scan<ScanContext & { readonly endsHolds: boolean
     const isOther = isOutdated
       ? isStray(entry, row) && stageOf(entry) !== TcpState.synSent
       : hold.isEarlierUse(entry, row) || !sameReply(entry, row);
-    if (isOther) changeFlags(table, slot, 0, SlotFlag.inKernel);
+    // In a tenure, an entry that has followed the row's is the later one.
+    if (isOther && !this.#hasLeft(this.flagsBefore)) changeFlags(table, slot, 0, SlotFlag.inKernel);
     // In a split brain, some of the packets pass the other MASTER.
     if (endsHolds && checksWindows(entry)) applier.note('movedAway', slot);
     if (isOutdated) return;
@@ -57,7 +58,14 @@ export class Inspection extends Scan<ScanContext & { readonly endsHolds: boolean
     if ((hasEvent && !mayBeStray) || this.#hasEnded(this.row)) return;
     this.counts.created += 1;
     this.found.add(DifferenceKind.missing, this.row);
-    changeFlags(table, slot, 0, SlotFlag.inKernel);
+    const hasLeft = !hasEvent && this.#hasLeft(table.localFlags(slot));
+    changeFlags(table, slot, hasLeft ? SlotFlag.destroyedHere : 0, SlotFlag.inKernel);
+  }
+
+  /** The kernel lacks the row's connection. Whether it has ended here, and so must not be written again. */
+  #hasLeft(flags: number): boolean {
+    const wasInKernel = (flags & (SlotFlag.inKernel | SlotFlag.cutShort)) === SlotFlag.inKernel;
+    return wasInKernel && this.context.tenure.hasEnded(this.row);
   }
 
   /** Each kernel expires a closed connection at its own time, which is no difference. */

@@ -5,6 +5,7 @@ import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import { PathEvent, withheld } from '../../path/channel.ts';
 import { isRenewedElsewhere, isSuspectDestroy, outlives } from '../../path/hold.ts';
+import { Verdict } from '../../path/peer-message.ts';
 import { Reason } from '../../path/plan-facts.ts';
 import { KernelEventKind } from '../../ports.ts';
 import type { CaptureParts } from '../capture/capture.ts';
@@ -38,6 +39,7 @@ export class KernelEvents {
     if (entry.status & ConntrackStatus.natClash) return;
     const { capture, reconciler, domain, notePacket } = this.#context;
     reconciler.noteEvent(entry);
+    this.#noteRevoked(kind, entry, portId);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
     if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);
     if (capture.running) {
@@ -45,6 +47,14 @@ export class KernelEvents {
       else if (generation !== withheld) capture.handle(kind, entry, portId);
     } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId, generation);
     else if (portId === 0 && domain.contains(entry)) notePacket();
+  }
+
+  #noteRevoked(kind: number, entry: FlowFields, portId: number): void {
+    const { revoked, domain, options, isMaster } = this.#context;
+    if (kind === KernelEventKind.new) revoked.forget(entry);
+    if (kind !== KernelEventKind.destroy || portId === 0) return;
+    const isFinal = isMaster() && options.capture.foreignDeletes !== 'restore';
+    if (isFinal && domain.contains(entry)) revoked.add(entry);
   }
 
   #isRestored(entry: FlowFields, portId: number): boolean {
@@ -73,7 +83,10 @@ export class KernelEvents {
     const { capture, reconciler, sync, applier, domain } = this.#context;
     if (kind !== PathEvent.ended) reconciler.noteEvent(flow);
     else if (domain.contains(flow)) applier.end(flow, Reason.closed, value);
-    if (kind === PathEvent.written) capture.window.shorten();
+    if (kind === PathEvent.written) {
+      this.#context.revoked.forget(flow);
+      capture.window.shorten();
+    }
     if (kind === PathEvent.held) sync.onHeld(flow);
     else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
     if (!capture.running) {
@@ -102,7 +115,7 @@ export class KernelEvents {
     // This kernel has seen it close.
     if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
     if (verdict !== 0 && applier.mode === 'standby') applier.end(flow, Reason.revoked);
-    if (verdict > 0) forwarders.announce(verdict);
+    if (verdict > 0 && verdict !== Verdict.revoked) forwarders.announce(verdict);
     for (const slot of [table.find(flow), table.findOpposite(replyProbeOf(flow))]) {
       if (slot < 0) continue;
       changeFlags(table, slot, 0, SlotFlag.inKernel);

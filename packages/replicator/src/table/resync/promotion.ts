@@ -1,6 +1,5 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
-import type { GroupState } from '../../log/cluster-state.ts';
 import type { CaptureParts } from '../capture/capture.ts';
 import type { Reconciler } from './reconciler.ts';
 import { TimeSlice } from './time-slice.ts';
@@ -10,20 +9,11 @@ type Context = CaptureParts & { readonly reconciler: Reconciler };
 /** Of one turn of the loop: heartbeats and timers wait meanwhile. */
 const sliceMs = 5;
 
-/** Rule K8: everything up to the own activation is brought into the kernel before the kernel is the truth. */
+/** Rule K8: a kernel gets the rows that it has not had before it becomes authoritative. That begins its tenure. */
 export class Promotion {
   readonly #context: Context;
   readonly #flow = new FlowRecord();
   #isFilling = false;
-  /** This process has carried the traffic, and no flags were forgotten since. */
-  #hasCarried = false;
-  /** A restore has given the kernel all rows up to this log index that had not expired. -1 without one. */
-  restoredIndex = -1;
-  /** The node has been without the VIPs since its last promotion or the start. The kernel destroys masqueraded flows with them. */
-  wasBackup = false;
-  /** The group before this node's newest own activation. */
-  before: GroupState | null = null;
-  hasResumed = false;
 
   constructor(context: Context) {
     this.#context = context;
@@ -43,7 +33,7 @@ export class Promotion {
     const { table, applier } = this.#context;
     return this.#visitRows((slot) => {
       const checksWindows = table.localFlags(slot) & SlotFlag.checksWindows;
-      if (!checksWindows || applier.mode === 'active' || !this.#isOwn(slot)) return;
+      if (!checksWindows || applier.mode === 'active' || !this.#context.isOwnRow(slot)) return;
       changeFlags(table, slot, 0, SlotFlag.checksWindows);
       applier.note('movedAway', slot);
     });
@@ -52,27 +42,15 @@ export class Promotion {
   /** The flags no longer show what the kernel has. */
   forget(): void {
     this.#context.reconciler.flags = 'stale';
-    this.#hasCarried = false;
-    this.restoredIndex = -1;
-    this.before = null;
   }
 
-  /** @param isConfirmed whether an active node has confirmed the table since this one started */
-  async run(isConfirmed = true): Promise<void> {
-    if (isConfirmed) this.restoredIndex = -1;
-    const { applier, reconciler } = this.#context;
-    const { isBehind } = applier;
-    // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
-    if (reconciler.flags !== 'current')
-      await this.#visitRows((slot) => this.#restoreCutShort(slot));
-    await this.#compare();
-    const continued = this.#continuesOwnEpoch();
-    this.hasResumed = continued && (this.hasResumed || !this.#hasCarried);
-    await this.#visitRows((slot) => this.#prepare(slot, continued));
-    await applier.drained();
-    if (isBehind && !continued && this.restoredIndex < 0) await this.#prepareExpectations();
-    this.#hasCarried = true;
-    this.wasBackup = false;
+  /** This node owns the epoch, and is about to capture. */
+  async run(): Promise<void> {
+    const { applier, tenure } = this.#context;
+    const isSameMode = applier.watchMode();
+    const index = this.#context.appliedIndex();
+    await this.#fill(true, applier.isBehind && !tenure.isUnrivaled);
+    if (isSameMode()) this.#advance(index);
   }
 
   /**
@@ -80,21 +58,52 @@ export class Promotion {
    * a flow that no kernel has must not return.
    */
   async fill(): Promise<void> {
-    const { applier, logger, appliedIndex, replayedUntil } = this.#context;
-    const isDue = applier.mode === 'addOnly' && applier.isBehind && !this.#isFilling;
+    const { applier, tenure, logger, appliedIndex, replayedUntil, isMaster } = this.#context;
+    const isFilled = !applier.isBehind && (tenure.isHeld || !isMaster());
+    const isDue = applier.mode === 'addOnly' && !isFilled && !this.#isFilling;
     if (!isDue || appliedIndex() < replayedUntil()) return;
     const isSameMode = applier.watchMode();
     this.#isFilling = true;
-    this.restoredIndex = -1;
     try {
-      await this.#compare();
-      await this.#visitRows((slot) => this.#prepare(slot, false));
-      await this.#prepareExpectations();
+      await this.#fill(false, applier.isBehind);
       if (isSameMode()) applier.confirmLevel();
     } catch (error) {
       logger.warn({ err: error }, 'this kernel lacks flows; it is tried again');
     }
     this.#isFilling = false;
+  }
+
+  /** Keeps the tenure in step with the kernel. Call it after each step of the role. */
+  check(): void {
+    const { applier, capture, tenure, hasGap, isMaster } = this.#context;
+    if (applier.mode === 'standby') tenure.end();
+    else if (applier.mode === 'addOnly') this.#advance(applier.kernelIndex);
+    else if (applier.mode === 'active' && !hasGap() && !capture.destroys.areSuspended) {
+      // One of several VIPs has gone, and the traffic has stayed.
+      if (!tenure.isHeld && isMaster()) tenure.prepare(true)();
+      // The kernel's own batches are covered anyway, so the index needs no write for each.
+      if (!tenure.covers(tenure.record?.sinceIndex ?? 0)) this.#advance(applier.kernelIndex);
+    }
+  }
+
+  /** A row that was refused for lack of capacity holds the index back. */
+  #advance(index: number): void {
+    const { room, tenure } = this.#context;
+    if (room.refused === 0) tenure.advance(index);
+  }
+
+  async #fill(ownsEpoch: boolean, needsExpectations: boolean): Promise<void> {
+    const { applier, reconciler, tenure } = this.#context;
+    const isSameMode = applier.watchMode();
+    const beginTenure = tenure.prepare(ownsEpoch);
+    // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
+    if (reconciler.flags !== 'current')
+      await this.#visitRows((slot) => this.#restoreCutShort(slot));
+    await this.#compare();
+    await this.#visitRows((slot) => this.#prepare(slot));
+    await applier.drained();
+    if (needsExpectations) await this.#prepareExpectations();
+    if (isSameMode()) beginTenure();
   }
 
   async #compare(): Promise<void> {
@@ -114,53 +123,26 @@ export class Promotion {
     const { state, table, applier } = this.#context;
     for (const expectation of state.expectations.values()) {
       const master = table.find(expectation.master);
-      if (master >= 0 && this.#isOwn(master)) applier.expectationChanged(expectation, 'expected');
+      if (master >= 0 && this.#context.isOwnRow(master))
+        applier.expectationChanged(expectation, 'expected');
     }
     await applier.drained();
   }
 
-  #prepare(slot: number, continued: boolean): void {
+  #prepare(slot: number): void {
     const { table, applier } = this.#context;
     if (this.#restoreCutShort(slot)) return;
-    const flags = table.localFlags(slot);
-    const isThere = (flags & SlotFlag.inKernel) !== 0;
-    // Most rows of a standby, and whose they are takes longer to say.
-    if ((isThere && !continued) || !this.#isOwn(slot)) return;
-    if (!isThere && table.localIndex(slot) <= this.restoredIndex) {
-      table.setLocalFlags(slot, flags | SlotFlag.seenInKernel | SlotFlag.destroyedHere);
-      return;
-    }
-    // This kernel was the truth and lived on: what it lacks has ended while nobody looked. A process that has looked all the while
-    // knows what it never had, as for want of room.
-    if (!continued) applier.enqueue(slot);
-    else if (!this.#hasCarried) table.setLocalFlags(slot, flags | SlotFlag.seenInKernel);
+    const hasEntered = table.localFlags(slot) & (SlotFlag.inKernel | SlotFlag.destroyedHere);
+    if (!hasEntered && this.#context.isOwnRow(slot)) applier.enqueue(slot);
   }
 
   /** @returns whether the kernel has destroyed the flow with an address; it is then queued */
   #restoreCutShort(slot: number): boolean {
     const { table, applier } = this.#context;
     const flags = table.localFlags(slot);
-    if ((flags & SlotFlag.cutShort) === 0 || !this.#isOwn(slot)) return false;
+    if ((flags & SlotFlag.cutShort) === 0 || !this.#context.isOwnRow(slot)) return false;
     table.setLocalFlags(slot, flags & ~(SlotFlag.cutShort | SlotFlag.inKernel));
     applier.enqueue(slot);
     return true;
-  }
-
-  #isOwn(slot: number): boolean {
-    const { table, selectors } = this.#context;
-    if (selectors.isWhole) return true;
-    table.read(slot, this.#flow);
-    return selectors.isIn(this.#context.group, this.#flow);
-  }
-
-  /** Whether the flows that this kernel lacks have closed: it was authoritative last, and has lost none unnoticed. */
-  #continuesOwnEpoch(): boolean {
-    const before = this.before;
-    return (
-      (this.#hasCarried || !this.wasBackup) &&
-      before?.promoted === true &&
-      before.node === this.#context.options.node &&
-      before.kernelIncarnation === this.#context.options.kernelIncarnation
-    );
   }
 }

@@ -1,5 +1,6 @@
 import type { CaptureParts } from '../capture/capture.ts';
 import type { Purpose, Reconciler } from './reconciler.ts';
+import { mayDeleteCopies } from './standby-scan.ts';
 
 type Context = CaptureParts & { readonly reconciler: Reconciler };
 
@@ -46,7 +47,7 @@ export class ReconcileSchedule {
 
   /** Starts a round in the background if its time has come. */
   check(isMaster: boolean): void {
-    const { reconciler, room, clock, mayClean } = this.#context;
+    const { reconciler, room, clock } = this.#context;
     this.#endHolds(isMaster);
     if (reconciler.progress !== null) return;
     const sinceMs = clock.nowMs() - Math.max(this.#lastMs, reconciler.endedAtMs);
@@ -55,7 +56,13 @@ export class ReconcileSchedule {
     else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
     else if (sinceMs >= roomIntervalMs && room.refused && room.capacity) this.request('room');
     // Closed flows would return to the log if this node took over first.
-    else if (reconciler.last?.isUnclean && mayClean()) this.request('cleaning');
+    else if (this.#isCleaningDue) this.request('cleaning');
+  }
+
+  get #isCleaningDue(): boolean {
+    const { reconciler, mayClean } = this.#context;
+    if (!reconciler.last?.isUnclean) return false;
+    return mayClean() || (reconciler.hasCopiesLeft && mayDeleteCopies(this.#context));
   }
 
   /** A kernel that sees the packets needs no extended timeouts, whichever node owns the epoch. */

@@ -53,6 +53,8 @@ export class Reconciler {
   /** A scan has shown which rows the kernel has. `stale`: their flags were forgotten since it began. */
   flags: 'stale' | 'scanning' | 'current' = 'stale';
   last: ReconcileResult | null = null;
+  /** As in the `Scan` of the last resync. */
+  hasCopiesLeft = false;
   /** Of the running scan, until its repairs are done. */
   progress: (Scan['progress'] & { readonly reason: string }) | null = null;
   /** When the last resync ended. */
@@ -172,6 +174,7 @@ export class Reconciler {
       const result = { reason, truth, ...counts, isUnfinished, isUnclean, durationMs };
       if (truth === 'none') return { ...result, found: (scan as Inspection).found };
       this.last = result;
+      this.hasCopiesLeft = scan.hasCopiesLeft;
       reportResync(this.#context, result);
       // A flow that is created again has lost its expectations.
       if (truth === 'table') await applier.drained();

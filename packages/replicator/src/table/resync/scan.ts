@@ -59,9 +59,13 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   /** `isUnfinished`: repairs remain. `isUnclean`: there are extra entries that may not be deleted yet. */
   isUnfinished = false;
   isUnclean = false;
+  /** Some of those are copies that no packet has used. */
+  hasCopiesLeft = false;
   protected readonly context: Context;
   protected readonly row = new FlowRecord();
   protected readonly key = new FlowKeyProbe();
+  /** Of the row in `onPair`, before the scan came to it. */
+  protected flagsBefore = 0;
   /** Of the entries that have a row. null once a difference is known, which saves hashing the rest. */
   protected digest: FlowDigest | null = new FlowDigest();
   readonly #startIndex: number;
@@ -179,9 +183,11 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   }
 
   #onEntry(entry: FlowFields, nowMs: number): boolean {
-    const { table, touched } = this.context;
+    const { table, touched, revoked } = this.context;
     const slot = table.findProbe(this.key.set(entry));
     const hasEvent = !touched.isEmpty && touched.has(this.key);
+    // The event of the tuple's next connection was lost.
+    if (!hasEvent) revoked.forget(entry);
     if (slot < 0) {
       this.extras += 1;
       return this.onExtra(entry, hasEvent);
@@ -197,7 +203,10 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     // Beside a newer row, the entry may be of the tuple's earlier connection.
     const found = isRowNewer ? 0 : inKernel | seenInKernel;
     const windows = checksWindows(entry) ? SlotFlag.checksWindows : 0;
-    changeFlags(table, slot, dumped | found | windows, missedOnce | destroyedHere);
+    this.flagsBefore = table.localFlags(slot);
+    // The dump may be older than the entry's delete.
+    const outdated = revoked.has(entry) ? missedOnce : missedOnce | destroyedHere;
+    changeFlags(table, slot, dumped | found | windows, outdated);
     this.onPair(slot, entry, hasEvent || isRowNewer);
     return true;
   }

@@ -6,7 +6,17 @@ import type { Decision } from '../../path/decision.ts';
 import { outlives } from '../../path/hold.ts';
 import { plan } from '../../path/plan.ts';
 import { Reason, type Role } from '../../path/plan-facts.ts';
+import type { CaptureParts } from '../capture/capture.ts';
 import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
+
+/** A ready standby has every flow of the active node as a row or a pending record. Any other copy is over, and a move would bring it back. */
+export function mayDeleteCopies(context: CaptureParts): boolean {
+  const { applier, consensus, state, group, options, isReady, isForwarding } = context;
+  const { node, promoted, released } = state.group(group);
+  const followsOther = promoted && !released && node !== options.node;
+  const isIdleStandby = applier.mode === 'standby' && !isForwarding();
+  return followsOther && isIdleStandby && isReady() && consensus.status().quorum;
+}
 
 /**
  * A standby's resync, which also hands over the flows that only it has. It only marks keys: if the planner would do something about a dumped
@@ -50,7 +60,7 @@ export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
   }
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
-    const { applier, mayClean } = this.context;
+    const { applier, role, mayClean } = this.context;
     // An unreplied or closed entry is left to expire.
     if (!isReplied(entry) || (isClosedTcp(entry) && !applier.hold.isExtended(entry)))
       return isOutdated;
@@ -60,8 +70,12 @@ export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
       this.#reports += 1;
       applier.end(entry, Reason.extra);
     } else if (action === 'delete' && !isOutdated) {
-      if (!mayClean()) this.isUnclean = true;
-      else if (++this.#deletes <= this.#deletesMax) applier.end(entry, Reason.extra);
+      // The planner reports an admitted entry that packets have used.
+      const isCopy = role.isAdmitted(entry);
+      if (!mayClean() && !(isCopy && mayDeleteCopies(this.context))) {
+        this.isUnclean = true;
+        this.hasCopiesLeft ||= isCopy;
+      } else if (++this.#deletes <= this.#deletesMax) applier.end(entry, Reason.extra);
     }
     return isOutdated;
   }

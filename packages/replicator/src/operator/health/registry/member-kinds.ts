@@ -147,7 +147,7 @@ export const memberKinds = {
     title: 'The cluster has two voters',
     isSelfExplanatory: true,
     cause:
-      'While one voter is down, the other stores nothing, and members and tokens cannot change. A reboot then loses the newer sessions, or all after kernel.restoreWithinSeconds.',
+      'While one voter is down, members, settings and tokens cannot change. A power cut of the other then loses the sessions of its last seconds, or more with a large table.',
     remedy: `${pairFailover} A witness also lets a lone firewall store its sessions, and decides between two MASTERs.`,
     isAdvice: true,
     risksSessions: false,

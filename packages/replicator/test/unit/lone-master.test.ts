@@ -1,0 +1,148 @@
+import { expect, it } from 'vitest';
+import { unrecovered } from '../../sim/recovery.ts';
+import { onQuietSite } from '../support/simulated-site.ts';
+
+/** A pair with three replicated connections. Then one firewall loses power, and three more connections open. */
+function onLoneMaster(lost: 'MASTER' | 'standby', script, changes = {}) {
+  return onQuietSite(1, { firewalls: 2, ...changes }, async (site, invariants) => {
+    const { world, clients, firewalls } = site;
+    const open = async () => {
+      const before = clients.all.length;
+      const opened = () => clients.all.slice(before).filter((it) => it.endpoint.isTcp);
+      while (opened().length < 3) clients.openOne();
+      await world.sleep(100);
+      return opened();
+    };
+    const old = await open();
+    await world.sleep(2_000);
+    invariants.isSingleFault = false;
+    const peer = firewalls.find((it) => it.instances[0].hasVip === (lost === 'MASTER'));
+    const master = firewalls.find((it) => it !== peer);
+    peer.losePower();
+    await world.sleep(5_000);
+    const all = [...old, ...(await open())];
+    await world.sleep(4_000);
+    const on = (machine, list = all) => list.filter((it) => it.entryIn(machine.conntrack));
+    const rejoin = async () => {
+      if (!peer.hasPower) await peer.bootInOrder();
+      await world.until(() => unrecovered(site) === null, 30_000);
+      expect(unrecovered(site)).toBeNull();
+    };
+    const deleteTwo = () => {
+      for (const it of [all[0], all[3]]) clients.delete(it, master);
+      return on(master);
+    };
+    const reboot = async () => {
+      master.losePower();
+      await master.bootInOrder();
+      await world.sleep(3_000);
+      return master.daemon.member.parts.firewall.restore.status;
+    };
+    await script({ site, world, master, peer, all, on, open, rejoin, deleteTwo, reboot });
+  });
+}
+
+const whoIsLost = ['MASTER', 'standby'] as const;
+
+it.each(whoIsLost)('K19 without the %s, a delete while the daemon is down stays', (lost) =>
+  onLoneMaster(lost, async ({ world, master, peer, on, rejoin, deleteTwo }) => {
+    master.killDaemon();
+    const left = deleteTwo();
+    master.startDaemon();
+    await world.sleep(2_000);
+    await rejoin();
+    expect([on(master), on(peer)]).toEqual([left, left]);
+  }),
+);
+
+it.each(whoIsLost)(
+  'K21 days after the %s was lost, sessions and deletes outlast two boots',
+  (lost) =>
+    onLoneMaster(lost, async ({ world, master, peer, on, rejoin, deleteTwo, reboot }) => {
+      master.clockJumpMs = peer.clockJumpMs = 3 * 86_400_000;
+      await world.sleep(6_000);
+      const left = deleteTwo();
+      await world.sleep(500);
+      await reboot();
+      await reboot();
+      expect(on(master)).toEqual(left);
+      await rejoin();
+      expect([on(master), on(peer)]).toEqual([left, left]);
+      await world.sleep(130_000);
+      expect(master.disk.savedPages).toEqual([]);
+    }),
+);
+
+it('K20 a delete outlasts a restart of both daemons, in which the VIP leaves', () =>
+  onLoneMaster('MASTER', async ({ world, master, peer, on, rejoin, deleteTwo }) => {
+    const left = deleteTwo();
+    await world.sleep(500);
+    master.killDaemon();
+    master.instances[0].setLink(false);
+    await world.sleep(500);
+    master.instances[0].setLink(true);
+    master.startDaemon();
+    await world.sleep(5_000);
+    await rejoin();
+    expect([on(master), on(peer)]).toEqual([left, left]);
+  }));
+
+it('K19 a VIP that has left and returned while the daemon was down ends the tenure', () =>
+  onLoneMaster(
+    'standby',
+    async ({ world, master, all, on, rejoin }) => {
+      master.killDaemon();
+      master.instances[0].setLink(false);
+      await world.sleep(500);
+      master.instances[0].setLink(true);
+      await world.sleep(3_000);
+      expect(on(master)).toEqual([]);
+      master.startDaemon();
+      await world.sleep(3_000);
+      await rejoin();
+      expect(on(master)).toEqual(all.slice(0, 3));
+    },
+    { masquerades: true },
+  ));
+
+it.each([false, true])('K21 the VIP leaves first at a shutdown, masquerading: %s', (masquerades) =>
+  onLoneMaster(
+    'standby',
+    async ({ world, master, all, on, open, reboot }) => {
+      const newest = masquerades ? [] : await open();
+      master.instances[0].setLink(false);
+      await world.sleep(100);
+      void master.daemon.terminate();
+      await world.until(() => master.daemon === null, 20_000);
+      await reboot();
+      expect(on(master, [...all, ...newest])).toEqual([...all, ...newest]);
+    },
+    { masquerades },
+  ),
+);
+
+it('K21 when both boot together, the preferred firewall waits for the one with the newer disk', () =>
+  onLoneMaster(
+    'MASTER',
+    async ({ world, master, peer, on, rejoin, deleteTwo, reboot }) => {
+      const left = deleteTwo();
+      await world.sleep(500);
+      await Promise.all([reboot(), peer.bootInOrder()]);
+      await rejoin();
+      expect([on(master), on(peer)]).toEqual([left, left]);
+    },
+    { priorities: { fw1: 110 } },
+  ));
+
+it('K21 with a damaged page nothing is restored, because the page may have deletes', () =>
+  onLoneMaster('standby', async ({ master, on, reboot }) => {
+    master.disk.savedPages.at(-1)[5] ^= 1;
+    expect(await reboot()).toMatchObject({ outcome: 'failed', flows: 0 });
+    expect(on(master)).toEqual([]);
+  }));
+
+it('K21 nothing is restored after too long an outage', () =>
+  onLoneMaster('standby', async ({ master, reboot }) => {
+    master.clockJumpMs = 901_000;
+    expect(await reboot()).toMatchObject({ outcome: 'too-old', flows: 0 });
+  }));
