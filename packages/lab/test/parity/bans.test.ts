@@ -31,7 +31,7 @@ function drawSite(seed: number) {
     drawClient(seed + at, at, modes),
   );
   const rounds = Array.from({ length: ROUNDS }, (_, round) => ({
-    ...drawFault(random, Math.floor(seed / SEEDS_PER_CLUSTER) * ROUNDS + round),
+    ...drawFault(Math.floor(seed / SEEDS_PER_CLUSTER) * ROUNDS + round),
     clients: [
       drawClient(seed + round, SEEDS_PER_CLUSTER + round, ['async'], true),
       ...drawn.filter((_, at) => at % ROUNDS === round),

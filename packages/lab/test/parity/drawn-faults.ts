@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Random } from '../../../raft-ts/src/testing/random.ts';
 import { type Cluster, type Firewall, waitFor } from '../../src/index.ts';
 import { cutPower } from '../restore/blackout.ts';
 
@@ -55,16 +54,19 @@ const faults: Record<string, Step> = {
   'the loss of a standby': ({ standbys }) => standbys[0].powerLoss(),
 };
 
-const restarts = ['a restart', 'a crash of the daemon'];
+const restarts = ['a crash of the daemon', 'a restart'];
 const boots = ['a reboot', 'a power cut'];
 
 /** The operator acts in one of these. Its faults let no firewall take over that has had no contact since. */
 const situations: { name: string; begin?: Step; end?: Step; faults: string[] }[] = [
-  { name: 'all is well', faults: Object.keys(faults).filter((it) => it !== 'nothing') },
+  {
+    name: 'all is well',
+    faults: [...restarts, 'a move', 'the loss of a standby', ...boots, 'the loss of the MASTER'],
+  },
   {
     name: 'the standbys are off',
     begin: ({ standbys }) => Promise.all(standbys.map((it) => it.powerLoss())),
-    faults: [...restarts, ...boots, ...boots],
+    faults: [...restarts, ...boots],
   },
   {
     name: "the standbys' daemons are stopped",
@@ -85,9 +87,9 @@ const situations: { name: string; begin?: Step; end?: Step; faults: string[] }[]
   },
 ];
 
-/** The situations take turns, so that a few clusters have them all. */
-export function drawFault(random: Random, turn: number) {
+/** The situations and their faults take turns, so that no pair repeats within five clusters. */
+export function drawFault(turn: number) {
   const { name, begin, end, faults: names } = situations[turn % situations.length];
-  const fault = random.pick(names);
+  const fault = names[Math.floor(turn / situations.length) % names.length];
   return { title: `${name}, then ${fault}`, begin, strike: faults[fault], end };
 }
