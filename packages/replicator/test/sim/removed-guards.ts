@@ -54,15 +54,10 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a promotion does not restore what has ended in this kernel',
-    patches: [
-      patch(
-        'table/resync/promotion.ts',
-        'const continued = this.#continuesOwnEpoch();',
-        'const continued = false;',
-      ),
-    ],
-    found: /no return/,
-    seed: 348,
+    patches: [patch('table/resync/inspection.ts', 'return wasInKernel &&', 'return false &&')],
+    found: /no return|stays ended/,
+    site: 'ended',
+    seed: 1,
   },
   {
     guard: 'flows that the kernel destroys with an address have not ended',

@@ -146,3 +146,35 @@ it('K21 nothing is restored after too long an outage', () =>
     master.clockJumpMs = 901_000;
     expect(await reboot()).toMatchObject({ outcome: 'too-old', flows: 0 });
   }));
+
+it('K21 the saves go on while a resync waits for the quorum', () =>
+  onLoneMaster('standby', async ({ world, master, on, open, reboot }) => {
+    const { capture, schedule, reconciler } = master.daemon.member.groups[0].parts;
+    while (capture.window.outbox.hasRoom) await open();
+    schedule.request('test');
+    await world.sleep(3_000);
+    const newest = await open();
+    await world.sleep(3_000);
+    expect(reconciler.progress).not.toBeNull();
+    await reboot();
+    expect(on(master, newest)).toEqual(newest);
+  }));
+
+it('K20 a new MASTER follows a delete that is committed only after it has got the VIP', () =>
+  onQuietSite(1, { firewalls: 2 }, async (site, invariants) => {
+    const { world, clients, firewalls, network } = site;
+    const [first] = site.owners(0);
+    const second = firewalls.find((it) => it !== first);
+    while (new Set(clients.all.map((it) => it.endpoint.isTcp)).size < 2) clients.openOne();
+    await world.sleep(2_000);
+    invariants.isSingleFault = false;
+    network.cut(first.id, second.id);
+    for (const it of clients.all) clients.delete(it, first);
+    await world.sleep(200);
+    first.instances[0].setLink(false);
+    await world.until(() => second.instances[0].hasVip, 5_000);
+    await world.sleep(100);
+    network.heal();
+    await world.sleep(10_000);
+    expect(clients.all.filter((it) => it.entryIn(second.conntrack))).toEqual([]);
+  }));

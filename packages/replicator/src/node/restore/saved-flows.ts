@@ -4,7 +4,7 @@ import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import type { ReplicatorOptions } from '../../options.ts';
 import type { MasterStore, TenureRecords } from '../../ports.ts';
 import { policyOf } from '../../role/modes/policies.ts';
-import { pause } from '../../tasks.ts';
+import { pause, Turns } from '../../tasks.ts';
 import type { TrafficGroup } from '../group.ts';
 import type { FirewallContext } from '../group-parts.ts';
 import { type Dump, SavedFile } from './saved-file.ts';
@@ -54,6 +54,8 @@ export class SavedFlows {
   #aloneSinceMs: number | null = null;
   /** The last dump of that time, with the counters at its start. */
   #last: { atMs: number; pauseMs: number; events: number; overruns: number } | null = null;
+  /** Not those of the resyncs, which may wait for the quorum. */
+  readonly #turns = new Turns();
   #running = 0;
   #saving: Promise<void> = Promise.resolve();
   #storedTenures: TenureRecords = {};
@@ -154,15 +156,17 @@ export class SavedFlows {
   }
 
   #saveLast(): void {
-    if (this.#aloneSinceMs !== null) this.#save();
+    if (this.#aloneSinceMs === null) return;
+    this.#save();
+    // A former MASTER's first resync writes the stale table to its kernel, so that has to wait.
+    void this.#dependencies.rounds.take(() => this.#saving);
     this.#aloneSinceMs = this.#last = null;
   }
 
-  /** It takes a turn among the resyncs. So the last dump comes before the resync that writes the stale table to a former MASTER. */
   #save(): void {
-    const { rounds, clock, counters, stamps, logger } = this.#dependencies;
+    const { clock, counters, stamps, logger } = this.#dependencies;
     this.#running += 1;
-    this.#saving = rounds.take(async () => {
+    this.#saving = this.#turns.take(async () => {
       const start = { atMs: clock.nowMs(), events: this.#events, overruns: counters.overruns };
       let pauseMs = restMs;
       try {

@@ -30,6 +30,8 @@ export class Applier {
   /** This kernel may lack rows that nobody has queued. So an empty queue does not show that it is in sync. */
   isBehind = false;
   readonly #context: TableContext;
+  /** An operator's deletes, which a MASTER follows too. */
+  readonly #revokedEnds: EndQueue;
   readonly #retries: RetryQueue;
   readonly #rows: Record<Finding | 'changed' | 'related', RowQueue>;
   readonly #probe = new FlowKeyProbe();
@@ -51,7 +53,8 @@ export class Applier {
     const shared = { ...context, mode, write, retries: this.#retries };
     const queue = (reason: number): RowQueue => new RowQueue(shared, reason);
     this.expectations = new ExpectationInjector(shared);
-    this.ends = new EndQueue(shared);
+    this.ends = new EndQueue(shared, 'standby');
+    this.#revokedEnds = new EndQueue(shared, 'addOnly');
     // In the order in which they are sent. Stale windows drop packets, and the kernel refuses a related flow before its master.
     this.#rows = {
       movedAway: queue(Reason.movedAway),
@@ -75,8 +78,12 @@ export class Applier {
 
   /** Flows that wait for the kernel. */
   get queued(): number {
-    const others = this.expectations.count + (this.#mode === 'standby' ? this.ends.count : 0);
+    const others = this.expectations.count + this.#dueEnds.count;
     return Object.values(this.#rows).reduce((sum, { count }) => sum + count, others);
+  }
+
+  get #dueEnds(): EndQueue {
+    return this.#mode === 'standby' ? this.ends : this.#revokedEnds;
   }
 
   /** The log index with which this kernel is in sync. */
@@ -99,6 +106,7 @@ export class Applier {
     this.#modeChanges += 1;
     this.expectations.clear();
     this.#retries.clear();
+    this.#revokedEnds.drop();
     if (mode === 'active') this.ends.drop();
     if (mode === 'standby' || mode === 'addOnly') this.#run();
     else this.#dropRows();
@@ -144,6 +152,8 @@ export class Applier {
     if (this.#mode === 'active' || !this.writesKernel) return;
     const isQueued = this.ends.push(flow, reason, generation);
     if (this.#mode === 'standby') this.#onPushed(isQueued);
+    else if (this.#mode === 'addOnly' && reason === Reason.revoked)
+      this.#onPushed(this.#revokedEnds.push(flow, reason, generation));
   }
 
   expectationChanged(expectation: ExpectationFields, change: 'expected' | 'gone'): void {
@@ -222,7 +232,7 @@ export class Applier {
     const [index, sendExpectations] = [this.#appliedIndex, this.expectations.take()];
     const waiting = Object.values(this.#rows).map((queue) => [queue, queue.count] as const);
     for (const [queue, count] of waiting) {
-      if (queue === this.#rows.changed) await this.#send(this.ends, this.ends.count);
+      if (queue === this.#rows.changed) await this.#send(this.#dueEnds, this.#dueEnds.count);
       if (queue === this.#rows.related) await sendExpectations();
       if (count > 0) await this.#send(queue, count);
     }

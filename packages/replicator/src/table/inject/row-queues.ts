@@ -101,11 +101,14 @@ export class EndQueue {
   deletedExtras = 0;
   hasLeftovers = false;
   readonly #context: InjectContext;
+  readonly #sentIn: InjectionMode;
   readonly #last = new RecordWriter();
   #pages: Uint8Array[] = [];
   #bytes = 0;
 
-  constructor(context: InjectContext) {
+  /** @param sentIn the mode in which they are sent */
+  constructor(context: InjectContext, sentIn: InjectionMode) {
+    this.#sentIn = sentIn;
     this.#context = context;
   }
 
@@ -124,7 +127,7 @@ export class EndQueue {
   }
 
   async sendPage(): Promise<void> {
-    if (this.#context.mode() !== 'standby') return;
+    if (this.#context.mode() !== this.#sentIn) return;
     if (this.#pages.length === 0) this.#endPage();
     const [bytes, reasons]: [Uint8Array, number[]] = [this.#pages.shift()!, []];
     this.#bytes -= bytes.length;
