@@ -25,7 +25,9 @@ export const exemptions = {
   'returned: two faults': 'Two faults overlapped earlier in the run.',
   'returned: split brain': 'Two firewalls had the VIP when it closed.',
   'returned: missed close': 'A kernel that missed the close handed it over or became active.',
-  'returned: unlogged': 'It ended before the log had it, and a firewall that was away has a copy.',
+  'returned: unlogged': 'It opened before this MASTER took over, and ended before the log had it.',
+  'returned: unseen delete':
+    'A UDP flow was deleted while the daemon was down, which looks like an expiry, and another fault overlapped.',
   'returned: snapshot': 'A snapshot hid the close, or the node that was active meanwhile.',
   'returned: restart':
     'It closed before the daemon started on a firewall that was not active throughout.',

@@ -75,7 +75,8 @@ export class NoReturn {
   /** Checks the kernel that saw the connection close and has the VIP. */
   onCreated(host: Host, connection: Connection, isSingleFault: boolean): void {
     const { clients, world, machines } = this.#site;
-    if (this.#staysEnded.onCreated(host, connection, !this.#logged.has(connection))) return;
+    const isUnlogged = connection.endpoint.isTcp && !this.#logged.has(connection);
+    if (this.#staysEnded.onCreated(host, connection, isUnlogged, isSingleFault)) return;
     const close = clients.closed.get(connection);
     const hasVip = host.instances[connection.endpoint.group]!.hasVip;
     if (close?.conntrack !== host.conntrack || !hasVip) return;

@@ -28,17 +28,25 @@ export class StaysEnded {
   }
 
   /** The daemon has created an open entry of the connection. @returns whether the promise applies to it */
-  onCreated(host: Host, connection: Connection, isUnlogged: boolean): boolean {
+  onCreated(
+    host: Host,
+    connection: Connection,
+    isUnlogged: boolean,
+    isSingleFault: boolean,
+  ): boolean {
     const { clients, world } = this.#site;
     const { group } = connection.endpoint;
     const deleted = clients.deleted.get(connection);
     const end = deleted ?? clients.closed.get(connection);
     const term = this.#termOf(host, group);
     if (end?.conntrack !== host.conntrack || !term || term.settledAtMs > end.atMs) return false;
+    const isInherited =
+      connection.origin !== host.conntrack || connection.openedAtMs < term.settledAtMs;
     const how = deleted ? 'was deleted' : 'closed';
     world.violate(`stays ended: ${host.id} creates ${connection}, which ${how} there`, {
       'returned: split brain': (this.#splitAtMs[group] ?? 0) >= end.atMs - pollMs,
-      'returned: unlogged': isUnlogged && !deleted?.listener,
+      'returned: unseen delete': !connection.endpoint.isTcp && !end.listener && !isSingleFault,
+      'returned: unlogged': isUnlogged && isInherited && !deleted?.listener,
     });
     return true;
   }

@@ -182,6 +182,7 @@ export class TrafficGroup {
       forwards: isForwarding(),
       wasMaster: reconciler.wasMaster,
       hasResumed: tenure.isResumed && tenure.isUnrivaled && isAuthoritative,
+      hasTenure: tenure.isUnrivaled && isOnlyForwarder,
       isOnlyForwarder,
       resyncedLosses: reconciler.resyncedLosses,
       isTableFull: capture.isFull,

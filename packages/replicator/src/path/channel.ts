@@ -20,6 +20,8 @@ export interface GroupSettings {
   readonly wasMaster?: boolean;
   /** This kernel has been authoritative since before the daemon started, so the flows of that time that it lacks have closed. */
   readonly hasResumed?: boolean;
+  /** This kernel is authoritative in a tenure, so those of its own connections since then that it lacks have ended. */
+  readonly hasTenure?: boolean;
   /** It is MASTER, and no standby forwards the group's packets. */
   readonly isOnlyForwarder?: boolean;
   /** How many losses of events a resync has made up for. */

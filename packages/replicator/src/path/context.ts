@@ -66,6 +66,8 @@ export class PathContext {
   /** Read once for each batch of work. */
   nowMs: number;
   readonly selectors: GroupSelectors;
+  /** By group. */
+  readonly #tenureSinceMs: number[] = [];
   /** A copy of the node's `RevokedKeys`. */
   readonly #revoked = new Set<string>();
 
@@ -90,6 +92,14 @@ export class PathContext {
       ...{ hasQuorum: false, isInSync: false, needsLog: true },
       ...{ timeouts: options.applier, groups: groups.map(() => idle) },
     };
+  }
+
+  setSettings(settings: PathSettings): void {
+    for (const [at, { hasTenure }] of this.settings.groups.entries())
+      if (!hasTenure) this.#tenureSinceMs[at] = this.ports.clock.nowMs();
+    this.settings = settings;
+    this.generations.memberNumber = settings.number;
+    this.hold.timeouts = settings.timeouts;
   }
 
   reconfigure({ domain, capture, replication = replicationDefaults }: ReplicatorOptions): void {
@@ -121,12 +131,13 @@ export class PathContext {
   planRoles(): readonly Role[] {
     const { hold, settings, generations, feed, admission } = this;
     const loss = this.isLosingEvents ? 'losing' : 'lost';
-    return settings.groups.map((group) => ({
+    return settings.groups.map((group, at) => ({
       mode: group.mode,
       epoch: group.epoch,
       forwards: group.forwards,
       wasMaster: group.wasMaster === true,
       hasResumed: group.hasResumed === true,
+      tenureMs: group.hasTenure ? this.nowMs - this.#tenureSinceMs[at]! : 0,
       hold,
       isSteered: settings.isSteered,
       uptimeMs: generations.uptimeMs,

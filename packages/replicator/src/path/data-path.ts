@@ -129,9 +129,7 @@ function hasTrafficLeft(was: GroupSettings, is: GroupSettings): boolean {
 function follow(rounds: Rounds, settings: PathSettings): void {
   const { context, peers } = rounds;
   const before = context.settings;
-  context.settings = settings;
-  context.generations.memberNumber = settings.number;
-  context.hold.timeouts = settings.timeouts;
+  context.setSettings(settings);
   rounds.add(() => {
     // An empty message sets their clocks, and its answer sets this one. They may not have noticed a restart.
     const connected = settings.peers.filter((id) => !before.peers.includes(id));

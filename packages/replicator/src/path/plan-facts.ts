@@ -66,6 +66,8 @@ export interface Role extends Omit<GroupSettings, 'active' | 'isMaster' | 'isTab
   /** Unless they are complete, packets may have made entries that the data path does not know. A start counts as a loss. */
   readonly events: 'complete' | 'losing' | 'lost';
   readonly isSteered: boolean;
+  /** For how long this daemon has had the present tenure. */
+  readonly tenureMs?: number;
   readonly uptimeMs: number;
   readonly hold: Hold;
   /** Whether the flow passes the replication filter, and whether it has come far enough to be replicated. */

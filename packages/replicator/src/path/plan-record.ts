@@ -21,7 +21,7 @@ import { isInjectable } from './refused-attributes.ts';
 /** The kernel should have a pending record. It is not committed, so an entry yields to it only if that is sure to be over. */
 export function planRecord(wanted: Wanted, found: Found | null, role: Role): Decision {
   const [flow, record] = [wanted.flow, wanted.record!];
-  const mayHaveClosed = role.hasResumed && isOfEarlierRun(wanted, role);
+  const mayHaveClosed = isOfTenure(wanted, role);
   if (found === null) return mayHaveClosed ? lookUp : planExpected(wanted, role);
   const { same, other } = found;
   if (same === null && mayHaveClosed) return refuse(Verdict.obsolete);
@@ -91,6 +91,14 @@ function wasReplaced(wanted: Wanted, entry: FlowFields, role: Role): boolean {
 /** The connection began in this kernel before the daemon started. So an entry that packets have made is of it, or of a later one. */
 function isOfEarlierRun({ record, isOwn, ageMs }: Wanted, { uptimeMs }: Role): boolean {
   return !record!.isLogged && isOwn && ageMs > uptimeMs;
+}
+
+/** The connection began in this kernel during its tenure, and another firewall returns its copy. If the entry is gone, it has ended. */
+function isOfTenure(wanted: Wanted, role: Role): boolean {
+  const { record, isOwn, ageMs } = wanted;
+  if (isOfEarlierRun(wanted, role)) return role.hasResumed === true;
+  const isReturned = isOwn && !record!.isLogged && !record!.isLocal;
+  return isReturned && Boolean(role.tenureMs) && ageMs < role.tenureMs!;
 }
 
 /** Another flow's entry has the record's NAT port. */
@@ -183,8 +191,8 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
   const { mode, hold } = role;
   if (phaseOf(entry) > phaseOf(flow)) {
     if (record.entry === 'present' && hasRaced) return take('update', seconds);
-    if (isClosedTcp(entry) && checksWindows(entry) && isOfEarlierRun(wanted, role))
-      return refuse(Verdict.obsolete);
+    const hasBegunHere = isOfEarlierRun(wanted, role) || isOfTenure(wanted, role);
+    if (isClosedTcp(entry) && checksWindows(entry) && hasBegunHere) return refuse(Verdict.obsolete);
     // An update could not reset the windows and flags of the earlier connection.
     return record.entry === 'present' || record.isLogged
       ? refuse(Verdict.obsolete)

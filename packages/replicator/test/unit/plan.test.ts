@@ -86,9 +86,10 @@ const cases = {
       'report',
       { record: present, ...forwards, ...lost, same: next },
     ],
-    'no entry, and this MASTER had it before its daemon restarted': [
+    'no entry, and this MASTER had it in its tenure': [
       'nothing',
       { record: missing, ...active, hasResumed: true, isOwn: true },
+      { record: missing, ...active, tenureMs: 9_000, ageMs: 8_000, isOwn: true },
     ],
     'an open flow has its NAT port': ['nothing', { record: missing, other: neighbour }],
     'its reply is held, and an unreplied flow has its NAT port': [

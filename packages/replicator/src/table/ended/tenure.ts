@@ -92,7 +92,8 @@ export class Tenure {
   beginRestored({ sinceIndex, filledIndex }: Omit<TenureRecord, 'vips'>): void {
     this.#isUnrecorded = false;
     this.#set({ sinceIndex, filledIndex, vips: this.#context.vipStamps() });
-    this.flagRows();
+    // The others stay ended also if this tenure does not last, as when VRRP first chooses another firewall.
+    this.flagRows(SlotFlag.destroyedHere);
   }
 
   /** The kernel has had every row up to this log index. */
@@ -130,13 +131,18 @@ export class Tenure {
     return writer?.node === this.#context.options.node && writer.index > record.sinceIndex;
   }
 
-  /** Flags the covered rows as being in the kernel, after a start, a restore or a snapshot. A scan then finds those that have ended. */
-  flagRows(): void {
+  /**
+   * Flags the covered rows as being in the kernel, after a start, a restore or a snapshot. A scan then finds those that have ended.
+   *
+   * @param further more flags for those that are not known to be there
+   */
+  flagRows(further = 0): void {
     const { table, isOwnRow } = this.#context;
     if (this.record === null) return;
     table.forEachPage(0, Number.MAX_SAFE_INTEGER, (slot) => {
+      if (table.localFlags(slot) & SlotFlag.inKernel) return;
       if (this.covers(table.localIndex(slot)) && isOwnRow(slot))
-        changeFlags(table, slot, SlotFlag.inKernel | SlotFlag.seenInKernel);
+        changeFlags(table, slot, SlotFlag.inKernel | SlotFlag.seenInKernel | further);
     });
   }
 
