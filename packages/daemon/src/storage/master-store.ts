@@ -9,7 +9,7 @@ const frameHeaderBytes = 8;
 /** The files in which a MASTER keeps what the log does not have. */
 export async function openMasterStore(
   dataDir: string,
-  logger: Pick<Logger, 'error'>,
+  logger: Pick<Logger, 'error' | 'warn'>,
 ): Promise<MasterStore> {
   const tenurePath = join(dataDir, tenureName);
   const pagesPath = join(dataDir, savedFlowsName);
@@ -29,7 +29,7 @@ export async function openMasterStore(
   };
   return {
     pagesPath,
-    tenures: await readTenures(tenurePath),
+    tenures: await readTenures(tenurePath, logger),
     writeTenures: (tenures) => {
       if (newest === null) writing = writing.then(writeNewest);
       newest = tenures;
@@ -53,14 +53,29 @@ export async function openMasterStore(
   };
 }
 
-/** The file is not synced, because it means nothing after a boot. So a damaged one is no error. */
-async function readTenures(path: string): Promise<StoredTenures | null> {
+/** The file is not synced, because it means nothing after a boot. So a power cut may leave it empty. */
+async function readTenures(
+  path: string,
+  logger: Pick<Logger, 'warn'>,
+): Promise<StoredTenures | null> {
+  const text = await readFile(path, 'utf8').catch(() => '');
+  if (text.replaceAll('\0', '') === '') return null;
+  const tenures = parseTenures(text);
+  if (tenures === null)
+    logger.warn(
+      {},
+      `${path} is damaged. If you have deleted flows while raftwalld was down, repeat that`,
+    );
+  return tenures;
+}
+
+function parseTenures(text: string): StoredTenures | null {
   const isRecord = (it: TenureRecord | null): boolean =>
     it === null ||
     ([it.sinceIndex, it.filledIndex].every(Number.isSafeInteger) &&
       (it.vips === null || Array.isArray(it.vips)));
   try {
-    const stored = JSON.parse(await readFile(path, 'utf8')) as StoredTenures;
+    const stored = JSON.parse(text) as StoredTenures;
     return Object.values(stored.groups).every(isRecord) ? stored : null;
   } catch {
     return null;

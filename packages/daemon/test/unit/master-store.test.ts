@@ -7,9 +7,16 @@ import { openMasterStore } from '../../src/storage/master-store.ts';
 async function newStore() {
   const directory = mkdtempSync(join(tmpdir(), 'raftwall-master-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const open = () => openMasterStore(directory, { error: () => {} });
+  const warnings = [];
+  const open = () => openMasterStore(directory, { warn: (_, text) => warnings.push(text) });
   const store = await open();
-  return { directory, open, store, read: async () => (await store.readPages()).map(String) };
+  return {
+    warnings,
+    directory,
+    open,
+    store,
+    read: async () => (await store.readPages()).map(String),
+  };
 }
 
 const pages = (...texts) => texts.map((it) => Buffer.from(it));
@@ -48,7 +55,7 @@ it('a damaged length is not taken for a torn page', async () => {
 });
 
 it('the newest tenures outlast a restart, and damaged ones count as missing', async () => {
-  const { directory, open, store } = await newStore();
+  const { directory, open, store, warnings } = await newStore();
   const groups = { a: { sinceIndex: 3, filledIndex: 4, vips: [] }, b: null };
   store.writeTenures({ kernel: 'k', groups: {} });
   store.writeTenures({ kernel: 'k', groups });
@@ -57,4 +64,5 @@ it('the newest tenures outlast a restart, and damaged ones count as missing', as
     writeFileSync(join(directory, 'tenure.json'), text);
     expect((await open()).tenures).toBeNull();
   }
+  expect(warnings).toEqual(Array(3).fill(expect.stringContaining('tenure.json is damaged')));
 });

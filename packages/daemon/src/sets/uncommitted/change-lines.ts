@@ -9,7 +9,7 @@ export interface LogMark {
   readonly sequence: number;
 }
 
-export interface SavedChange {
+interface SavedChange {
   /** In local time. */
   readonly row: SetRow;
   readonly mark: LogMark;

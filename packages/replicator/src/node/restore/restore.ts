@@ -7,20 +7,13 @@ import { pause } from '../../tasks.ts';
 import type { TrafficGroup } from '../group.ts';
 import type { FirewallContext } from '../group-parts.ts';
 import { KernelPoll } from './kernel-poll.ts';
-import {
-  notRestored,
-  outageSecondsOf,
-  refusalOf,
-  restored,
-  restoreWithinSecondsDefault,
-  type Source,
-} from './outage.ts';
+import { notRestored, outageSecondsOf, restored } from './outage.ts';
 import { RestoredRows } from './restored-rows.ts';
 import { SavedFlows } from './saved-flows.ts';
-import type { SavedState } from './saved-pages.ts';
 import { writeSavedFlows } from './saved-restore.ts';
 import { StampKeeper } from './stamp.ts';
 import { storedEnds } from './stored-ends.ts';
+import { StoredFlows } from './stored-flows.ts';
 
 /** A running firewall has connected and answered by then. */
 const answerMs = 1_000;
@@ -42,8 +35,7 @@ export class Restore {
   readonly #context: FirewallContext;
   readonly #disk: LocalDisk;
   readonly #groups: readonly TrafficGroup[];
-  /** As the last boot has left it, until it is written. null if the file is damaged. */
-  #savedState: SavedState | null = null;
+  readonly #stored: StoredFlows;
   #onCheck: (() => void) | null = null;
 
   constructor(
@@ -56,11 +48,12 @@ export class Restore {
     this.#context = context;
     this.#disk = disk;
     this.#groups = groups;
+    this.#stored = new StoredFlows(options, disk);
     const isInSync = (): boolean => this.#isInSync;
     this.stamps = new StampKeeper(options.kernelIncarnation, { ...context, disk, isInSync });
     this.poll = new KernelPoll(options.node, context, () => ({
       hasFlows: this.stamps.hasFlows,
-      savedWallMs: this.#wantsVips ? Math.floor(this.#lastWallMs) : 0,
+      savedWallMs: this.#wantsVips ? Math.floor(this.#stored.lastWallMs) : 0,
     }));
     this.saved = new SavedFlows(options, {
       ...context,
@@ -74,7 +67,7 @@ export class Restore {
 
   /** Call it before the kernel's events arrive. */
   async load(): Promise<void> {
-    this.#savedState = await this.saved.load(this.#source === 'saved');
+    this.#stored.savedState = await this.saved.load(this.#stored.source === 'saved');
   }
 
   /** Call it before the traffic groups start, so that none claims its epoch first. */
@@ -94,7 +87,7 @@ export class Restore {
           this.#report(notRestored('failed', 'an error occurred, which the log names'));
       })
       .then(() => {
-        this.#savedState = null;
+        this.#stored.savedState = null;
         this.#enter('none');
       });
   }
@@ -114,35 +107,11 @@ export class Restore {
     return applier.writesKernel && lastKernel !== undefined && lastKernel !== kernelIncarnation;
   }
 
-  /** The newest state of an earlier kernel. A release before 0.5.0 leaves an outdated time of the saved flows in the stamp. */
-  get #source(): Source {
-    const { saved, synced } = this.#disk.stamp ?? {};
-    const isNewer = saved !== undefined && saved.wallMs >= (synced?.wallMs ?? 0);
-    return isNewer && saved.kernel !== this.#options.kernelIncarnation ? 'saved' : 'synced';
-  }
-
-  get #lastWallMs(): number {
-    return this.#disk.stamp?.[this.#source]?.wallMs ?? 0;
-  }
-
   /** Only this firewall has its saved flows and deletes, and it does not outrank the others yet. */
   get #wantsVips(): boolean {
     const hasFlows = this.status?.outcome === 'running' || this.status?.outcome === 'restored';
     const hasWon = this.#groups.every((it) => it.activity.mastering && it.state.trackValue > 0);
-    return this.#source === 'saved' && hasFlows && !hasWon && !this.stamps.hasFlows;
-  }
-
-  get #refusal(): RestoreStatus | null {
-    // The stored table is no substitute: it has the connections that were deleted since.
-    const isWhole = this.#savedState !== null && this.#disk.stamp?.saved?.isWhole;
-    if (this.#source === 'saved' && !isWhole)
-      return notRestored('failed', 'the saved flows are damaged or incomplete');
-    return this.#refusalOf(this.#source);
-  }
-
-  #refusalOf(source: Source): RestoreStatus | null {
-    const { restoreWithinSeconds = restoreWithinSecondsDefault } = this.#options;
-    return refusalOf(this.#disk, restoreWithinSeconds, source);
+    return this.#stored.source === 'saved' && hasFlows && !hasWon && !this.stamps.hasFlows;
   }
 
   get #isCaughtUp(): boolean {
@@ -172,17 +141,18 @@ export class Restore {
     const { table, appliedIndex } = this.#context;
     if (!(await this.#isNeeded())) return;
     const rows = this.#makeRows(appliedIndex());
-    const outageSeconds = outageSecondsOf(this.#disk, this.#source);
+    const outageSeconds = outageSecondsOf(this.#disk, this.#stored.source);
     let saved = { written: 0, ended: 0 };
     await this.#write(
       () => !this.#isReplacing,
       async () => {
-        if (this.#source === 'saved') saved = await this.#writeSaved(outageSeconds);
-        if (this.#source === 'saved' && this.#refusalOf('synced') !== null) this.#beginTenures();
+        if (this.#stored.source === 'saved') saved = await this.#writeSaved(outageSeconds);
+        if (this.#stored.source === 'saved' && this.#stored.refusalOf('synced') !== null)
+          this.#beginTenures();
         else await rows.writeStored(storedEnds(this.#disk.log, appliedIndex(), table));
       },
     );
-    this.#savedState = null;
+    this.#stored.savedState = null;
     const record = {
       index: rows.index,
       written: saved.written + rows.written,
@@ -196,7 +166,7 @@ export class Restore {
 
   /** The earlier kernel's tenure goes on, so the rows that it had are not written. */
   #writeSaved(outageSeconds: number): ReturnType<typeof writeSavedFlows> {
-    const { flows, tenures } = this.#savedState!;
+    const { flows, tenures } = this.#stored.savedState!;
     for (const { name, parts } of this.#groups) {
       const record = Object.hasOwn(tenures, name) ? tenures[name] : null;
       if (record) parts.tenure.beginRestored(record);
@@ -240,7 +210,8 @@ export class Restore {
         await rows.deleteOutdated();
         // A kernel has been running after all. The table is then current, and a resync or a promotion writes all of it.
         if (this.#isConfirmed || this.poll.holder !== undefined) return;
-        if (this.#refusalOf('synced') === null) await rows.writeNewer(outageSecondsOf(this.#disk));
+        if (this.#stored.refusalOf('synced') === null)
+          await rows.writeNewer(outageSecondsOf(this.#disk));
         this.#beginTenures();
       },
     );
@@ -274,7 +245,7 @@ export class Restore {
     await this.#awaitMachine(mayWait);
     if (isServed()) {
       // A firewall that has become active during the wait may have restored nothing either.
-      const ownReason = hasFoundFlows ? null : this.#refusal;
+      const ownReason = hasFoundFlows ? null : this.#stored.refusal;
       const holder = this.poll.holder ?? 'a running firewall';
       this.#report(ownReason ?? notRestored('not-needed', `${holder} had them`));
       this.#enter('none');
@@ -282,7 +253,7 @@ export class Restore {
       if (this.#isConfirmed) return false;
       await this.#disk.checkClock?.();
     }
-    const refused = this.#refusal;
+    const refused = this.#stored.refusal;
     if (refused !== null) this.#report(refused);
     return refused === null;
   }
@@ -293,7 +264,7 @@ export class Restore {
     const endMs = clock.nowMs() + machineMsMax;
     let logged: string | null = null;
     while (mayWait() && clock.nowMs() < endMs) {
-      const refusal = this.#refusal;
+      const refusal = this.#stored.refusal;
       const reason = this.#reasonToWait(refusal);
       if (reason === null) return;
       if (reason !== logged) logger.info({ reason }, `The restore waits: ${reason}`);
@@ -307,12 +278,13 @@ export class Restore {
   #reasonToWait(refusal: RestoreStatus | null): string | null {
     const { hooksWatch } = this.#context;
     // Booted firewalls have equal ranks, so VRRP could choose the one that lacks the other's sessions and deletes.
-    const newer = this.poll.savedAfter(this.#lastWallMs);
+    const newer = this.poll.savedAfter(this.#stored.lastWallMs);
     if (newer !== undefined) return `${newer} has newer flows, and takes the VIPs first`;
     if (refusal !== null)
       return refusal.outcome === 'clock' ? 'the clock is not synchronized' : null;
     const lack =
-      hooksWatch.lack ?? (this.#savedState && hooksWatch.lackFor(this.#savedState.flows));
+      hooksWatch.lack ??
+      (this.#stored.savedState && hooksWatch.lackFor(this.#stored.savedState.flows));
     return lack?.text ?? null;
   }
 
