@@ -1,3 +1,5 @@
+import { InvalidArgumentError } from 'commander';
+
 /** The filters of `flows` and `explain`, by their names in the API: flags and help. */
 export const FLOW_FILTERS = {
   key: ['--key <key>', 'the flow with this key, as shown by --json'],
@@ -32,4 +34,10 @@ export function onlyFilters(options: FlowFilterOptions): FlowFilterOptions {
 /** `replySrc` is `--reply-src`. */
 export function flagOf(name: string): string {
   return `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
+/** A second value would replace the first, and a delete would silently miss that one's flows. */
+export function onlyOnce(value: string, earlier?: string): string {
+  if (earlier === undefined || earlier === value) return value;
+  throw new InvalidArgumentError(`It is already ${earlier}. Run the command once for each value.`);
 }

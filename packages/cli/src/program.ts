@@ -19,7 +19,7 @@ import { version } from './commands/version.ts';
 import { completionScript } from './completion.ts';
 import type { Run } from './context.ts';
 import { UsageError } from './errors.ts';
-import { FLOW_FILTERS, type FlowFilterOptions, onlyFilters } from './flow-filters.ts';
+import { FLOW_FILTERS, type FlowFilterOptions, onlyFilters, onlyOnce } from './flow-filters.ts';
 import { addGlobalOptions } from './global-options.ts';
 import { groupedHelp } from './help-groups.ts';
 import { addConfig } from './settings-program.ts';
@@ -435,6 +435,6 @@ function addFlows(add: Add, choose: Choose): void {
 
 function addFilters(command: Command): Command {
   for (const [flags, description] of Object.values(FLOW_FILTERS))
-    command.option(flags, description);
+    command.option(flags, description, onlyOnce);
   return command;
 }

@@ -98,9 +98,10 @@ function coverageEntry({ coverage, health, trial }: NodeStatus, paint: Paint): [
 }
 
 /** A witness has log and table. */
-function tableSide({ flows, flowsMax, commitIndex, appliedIndex }: NodeStatus): [string, string][] {
+function tableSide(status: NodeStatus): [string, string][] {
+  const { commitIndex, appliedIndex } = status;
   return [
-    ['flows', flowsText(flows, flowsMax)],
+    ['flows', flowsText(status)],
     ['index', `commit ${commitIndex}, applied ${appliedIndex}`],
   ];
 }
@@ -111,7 +112,7 @@ function kernelSide(status: NodeStatus, paint: Paint): [string, string][] {
     ...routingEntry(status),
     ...steeringEntry(status),
     ...linksEntry(status),
-    ['flows', flowsText(status.flows, status.flowsMax)],
+    ['flows', flowsText(status)],
     ['index', indexText(status)],
     ['capture', captureText(status)],
     ...syncEntry(status, paint),
@@ -179,8 +180,8 @@ function syncEntry({ sync }: NodeStatus, paint: Paint): [string, string][] {
   return [['sync', `${sync.protected} flows protected, ${others} since startup`]];
 }
 
-function flowsText(flows: number, flowsMax: number): string {
-  return `${flows} of at most ${flowsMax}`;
+function flowsText({ flows, flowsMax, quorum }: NodeStatus): string {
+  return `${flows} of at most ${flowsMax}${quorum ? '' : ', as of the last commit'}`;
 }
 
 /** What passes each firewall, unless only active nodes forward. */

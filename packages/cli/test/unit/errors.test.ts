@@ -80,6 +80,7 @@ describe('wrong usage', () => {
     ['a mark that is none', ['flows', 'mark', 'red', '--all'], 'the mark must be a whole number'],
     ['marks of everything', ['flows', 'mark', '1'], 'needs a filter'],
     ['ends of everything', ['flows', 'delete'], 'needs a filter'],
+    ['two hosts', ['flows', 'delete', '-s', '10.0.0.4', '-s', '10.0.0.5'], 'once for each value'],
     ['ends of some', ['flows', '--limit', '5', 'delete'], '--limit cannot be used with'],
     ['a limit of some', ['flows', '--proto', 'tcp', 'limit', '5'], 'takes no filter'],
     ['one flow watched', ['flows', '--key', 'aa', 'watch'], 'does not take --key or --limit'],

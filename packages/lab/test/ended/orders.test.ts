@@ -81,6 +81,7 @@ it('the survivor of a pair lists, explains, marks and deletes', () =>
       unconfirmed: ['fw1'],
     });
     await survivor.raftwall.command(['-F', '--yes']);
+    expect(await survivor.raftwall.command(['status'])).toContain('as of the last commit');
     await expectEnded(cluster, ...sessions);
     await bringBack(cluster, cluster.firewall('fw1'));
     await expectEnded(cluster, ...sessions);
