@@ -76,7 +76,10 @@ export class NoReturn {
   onCreated(host: Host, connection: Connection, isSingleFault: boolean): void {
     const { clients, world, machines } = this.#site;
     const isUnlogged = connection.endpoint.isTcp && !this.#logged.has(connection);
-    if (this.#staysEnded.onCreated(host, connection, isUnlogged, isSingleFault)) return;
+    const opener = machines.find(({ conntrack }) => conntrack === connection.origin);
+    const snapshotAtMs = (opener && this.#restoredAtMs.get(opener)) ?? 0;
+    if (this.#staysEnded.onCreated(host, connection, { isUnlogged, isSingleFault, snapshotAtMs }))
+      return;
     const close = clients.closed.get(connection);
     const hasVip = host.instances[connection.endpoint.group]!.hasVip;
     if (close?.conntrack !== host.conntrack || !hasVip) return;

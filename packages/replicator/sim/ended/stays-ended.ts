@@ -12,6 +12,14 @@ interface Term {
   settledAtMs: number;
 }
 
+/** Of a connection that returns. */
+interface History {
+  readonly isUnlogged: boolean;
+  readonly isSingleFault: boolean;
+  /** When the firewall through which it opened last got a snapshot. */
+  readonly snapshotAtMs: number;
+}
+
 const pollMs = 100;
 
 /** The promise that a connection which has ended on the MASTER never returns while that firewall stays MASTER. */
@@ -31,8 +39,7 @@ export class StaysEnded {
   onCreated(
     host: Host,
     connection: Connection,
-    isUnlogged: boolean,
-    isSingleFault: boolean,
+    { isUnlogged, isSingleFault, snapshotAtMs }: History,
   ): boolean {
     const { clients, world } = this.#site;
     const { group } = connection.endpoint;
@@ -40,15 +47,23 @@ export class StaysEnded {
     const end = deleted ?? clients.closed.get(connection);
     const term = this.#termOf(host, group);
     if (end?.conntrack !== host.conntrack || !term || term.settledAtMs > end.atMs) return false;
+    this.#noteSplit(group);
     const isInherited =
       connection.origin !== host.conntrack || connection.openedAtMs < term.settledAtMs;
     const how = deleted ? 'was deleted' : 'closed';
     world.violate(`stays ended: ${host.id} creates ${connection}, which ${how} there`, {
-      'returned: split brain': (this.#splitAtMs[group] ?? 0) >= end.atMs - pollMs,
+      'returned: split brain': (this.#splitAtMs[group] ?? 0) >= connection.openedAtMs,
+      'returned: snapshot': isInherited && !deleted?.listener && snapshotAtMs > end.atMs,
       'returned: unseen delete': !connection.endpoint.isTcp && !end.listener && !isSingleFault,
       'returned: unlogged': isUnlogged && isInherited && !deleted?.listener,
     });
     return true;
+  }
+
+  #noteSplit(group: number): void {
+    const { firewalls, world } = this.#site;
+    const masters = firewalls.filter(({ vipTimes }) => vipTimes.has(vipOf(group)));
+    if (masters.length > 1) this.#splitAtMs[group] = world.nowMs;
   }
 
   #termOf({ id, vipTimes, disk }: Host, group: number): Term | undefined {
@@ -61,7 +76,7 @@ export class StaysEnded {
     world.clock.setTimer(pollMs, () => this.#poll());
     for (const group of segments.keys()) {
       const masters = firewalls.filter(({ vipTimes }) => vipTimes.has(vipOf(group)));
-      if (masters.length > 1) this.#splitAtMs[group] = world.nowMs;
+      this.#noteSplit(group);
       for (const master of masters) this.#observe(master, group);
     }
   }

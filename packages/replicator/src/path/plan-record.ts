@@ -24,10 +24,10 @@ export function planRecord(wanted: Wanted, found: Found | null, role: Role): Dec
   const mayHaveClosed = isOfTenure(wanted, role);
   if (found === null) return mayHaveClosed ? lookUp : planExpected(wanted, role);
   const { same, other } = found;
-  if (same === null && mayHaveClosed) return refuse(Verdict.obsolete);
   if (same !== null && mayBeNext(wanted, same, role)) return refuse(Verdict.later);
   if (same !== null && !found.hasRaced && wasReplaced(wanted, same, role))
     return { ...refuse(Verdict.obsolete), reports: 'next' };
+  if (mayHaveClosed && (same === null || !sameReply(same, flow))) return refuse(Verdict.obsolete);
   // A resumed MASTER's kernel has seen every close, so its open entry is the tuple's next connection.
   if (same && isClosingTcp(flow) && (isNextHandshake(same) || (role.hasResumed && isOpenTcp(same))))
     return refuse(Verdict.obsolete);

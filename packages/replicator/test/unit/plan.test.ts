@@ -90,6 +90,13 @@ const cases = {
       'nothing',
       { record: missing, ...active, hasResumed: true, isOwn: true },
       { record: missing, ...active, tenureMs: 9_000, ageMs: 8_000, isOwn: true },
+      {
+        record: { ...missing, followsClose: true },
+        ...active,
+        hasResumed: true,
+        isOwn: true,
+        same: own(tcp({ state: 7, natPort: 5_001 })),
+      },
     ],
     'an open flow has its NAT port': ['nothing', { record: missing, other: neighbour }],
     'its reply is held, and an unreplied flow has its NAT port': [
