@@ -25,6 +25,9 @@ export async function stockPair(roots, names) {
     await site.on(name).run([`${install} >&2`, forwarding, ...scripts].join('\n'));
     await site.shutDown(name);
     await site.powerOn(name);
+    // Its unit is up before it has loaded its direct rules.
+    if (names.includes('firewalld'))
+      await expect.poll(() => site.on(name).run('nft list ruleset')).toContain('table ip nat');
   });
   return site;
 }
