@@ -102,6 +102,7 @@ export class PeerRecords {
       return Verdict.later;
     const known = records.find(this.#key.set(flow));
     if (context.isRevoked(this.#key, group)) return Verdict.revoked;
+    if (known === undefined && this.#isOwnEcho(flow, tag, group)) return Verdict.later;
     const generation = this.#generationOf(message, known, flow, tag);
     if (generation === null || known?.entry === 'partial') return Verdict.later;
     // A snapshot has hidden that commit from the sender.
@@ -134,6 +135,14 @@ export class PeerRecords {
     record.verdict = Verdict.later;
     records.unwritten.add(record);
     return record;
+  }
+
+  /** A standby returns what this MASTER's earlier daemon sent about a logged connection. The kernel is newer, and its resync will cover the record. */
+  #isOwnEcho(flow: FlowFields, tag: number, group: number): boolean {
+    const { generations } = this.#context;
+    const { hasResumed, hasTenure } = this.#context.role(group);
+    if (!hasResumed || !hasTenure || tag >= 0 || isClosingTcp(flow)) return false;
+    return generations.isOwn(-tag) && generations.isBeforeStart(-tag);
   }
 
   /** Older releases send no time. */

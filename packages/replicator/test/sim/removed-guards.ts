@@ -95,7 +95,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a fenced MASTER activates when the epoch is free',
     patches: [
-      patch('role/step.ts', 'return mayClaim && !isTaken ? claim(turn) : null;', 'return null;'),
+      patch('role/step.ts', 'return mayClaim && isFree ? claim(turn) : null;', 'return null;'),
     ],
     found: /recovery/,
     seed: 69,
