@@ -1,11 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { conntrackView, type Firewall, plan } from '../../src/index.ts';
+import { gatewaySite } from '../reach/gateway-site.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 const [SERVER, LEASE, OTHER_LEASE] = ['203.0.113.1', '203.0.113.7', '203.0.113.8'];
 const SESSIONS = 50;
-const rules = { extra: [`-I POSTROUTING -t nat -d ${SERVER} -o eth0 -j MASQUERADE`] };
+/** A notify script starts such a site's DHCP client. Without one, the standbys' missing route is an error. The test adds the leases itself. */
+const site = gatewaySite({
+  lines: [],
+  rule: `-I POSTROUTING -t nat -d ${SERVER} -o eth0 -j MASQUERADE`,
+  edit: (conf) => conf.replace('interface eth0', '$&\n  notify_master "/usr/bin/sleep 0"'),
+});
 
 async function leasedFlows({ namespace }: Firewall): Promise<number> {
   const flows = await conntrackView(namespace, { source: plan.hostA });
@@ -13,7 +19,7 @@ async function leasedFlows({ namespace }: Firewall): Promise<number> {
 }
 
 it('masqueraded sessions wait for a WAN address that comes 12 s after a crash, and are deleted when another one comes', () =>
-  withCluster({ rules }, async (cluster) => {
+  withCluster({ ...site, firewalls: 3 }, async (cluster) => {
     const { hostB: b } = cluster.topology;
     const lease = async ({ namespace }: Firewall, address: string) => {
       await namespace.ip([`address add ${address}/24 dev eth0`]);

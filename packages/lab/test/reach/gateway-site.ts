@@ -29,12 +29,13 @@ const markRule = `-t mangle -A PREROUTING -d ${remote.byMark} -j MARK --set-mark
 export function gatewaySite({
   lines = [defaultRoute],
   ipv6 = false,
+  rule = markRule,
   advertIntervalMs = 300,
   priorities = [100, 100, 100],
   edit = (text: string) => text,
   cluster = {},
 } = {}) {
-  const rules = { ipv6, extra: [markRule] };
+  const rules = { ipv6, extra: [rule] };
   const addresses = [
     { address: plan.virtualLeft, prefixLength: 24, device: 'eth1' },
     { address: plan.virtualRight, prefixLength: 24, device: 'eth0' },
