@@ -24,6 +24,7 @@ export class NoReturn {
 
   /** With the node that has logged each. */
   readonly #logged = new Map<Connection, string>();
+  readonly #loggedAtMs = new Map<Connection, number>();
 
   constructor(site: Site) {
     this.#site = site;
@@ -63,6 +64,7 @@ export class NoReturn {
   }
 
   onLogCreate(node: string, connection: Connection, isSingleFault: boolean): void {
+    if (!this.#logged.has(connection)) this.#loggedAtMs.set(connection, this.#site.world.nowMs);
     this.#logged.set(connection, node);
     const isMissed = this.#deleted.get(connection);
     if (isMissed === undefined) return;
@@ -75,10 +77,10 @@ export class NoReturn {
   /** Checks the kernel that saw the connection close and has the VIP. */
   onCreated(host: Host, connection: Connection, isSingleFault: boolean): void {
     const { clients, world, machines } = this.#site;
-    const isUnlogged = connection.endpoint.isTcp && !this.#logged.has(connection);
+    const loggedAtMs = this.#loggedAtMs.get(connection) ?? Number.POSITIVE_INFINITY;
     const opener = machines.find(({ conntrack }) => conntrack === connection.origin);
     const snapshotAtMs = (opener && this.#restoredAtMs.get(opener)) ?? 0;
-    if (this.#staysEnded.onCreated(host, connection, { isUnlogged, isSingleFault, snapshotAtMs }))
+    if (this.#staysEnded.onCreated(host, connection, { loggedAtMs, isSingleFault, snapshotAtMs }))
       return;
     const close = clients.closed.get(connection);
     const hasVip = host.instances[connection.endpoint.group]!.hasVip;

@@ -14,7 +14,8 @@ interface Term {
 
 /** Of a connection that returns. */
 interface History {
-  readonly isUnlogged: boolean;
+  /** When the log first had it as established TCP. */
+  readonly loggedAtMs: number;
   readonly isSingleFault: boolean;
   /** When the firewall through which it opened last got a snapshot. */
   readonly snapshotAtMs: number;
@@ -39,7 +40,7 @@ export class StaysEnded {
   onCreated(
     host: Host,
     connection: Connection,
-    { isUnlogged, isSingleFault, snapshotAtMs }: History,
+    { loggedAtMs, isSingleFault, snapshotAtMs }: History,
   ): boolean {
     const { clients, world } = this.#site;
     const { group } = connection.endpoint;
@@ -50,6 +51,7 @@ export class StaysEnded {
     this.#noteSplit(group);
     const isInherited =
       connection.origin !== host.conntrack || connection.openedAtMs < term.settledAtMs;
+    const isUnlogged = connection.endpoint.isTcp && loggedAtMs > end.atMs;
     const how = deleted ? 'was deleted' : 'closed';
     world.violate(`stays ended: ${host.id} creates ${connection}, which ${how} there`, {
       'returned: split brain': (this.#splitAtMs[group] ?? 0) >= connection.openedAtMs,
