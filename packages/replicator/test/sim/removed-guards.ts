@@ -202,7 +202,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [
       patch('role/not-ready.ts', "state.injection === 'addOnly' && active !== null", 'false'),
       // Even with this fault, fewer than one seed in a hundred needs the guard.
-      { file: 'sim/simulation.ts', from: 'first = random.pick(names)', to: "first = 'split-vrrp'" },
+      { file: 'sim/simulation.ts', from: ': random.pick(names)', to: ": 'split-vrrp'" },
     ],
     found: /readiness/,
     site: 'async-mixed',
