@@ -104,7 +104,8 @@ function knownCommands(): Map<string, Set<string>> {
     const name = (section.split('\n')[0] ?? '')
       .replaceAll(/ <[^>]*>/g, '')
       .replaceAll(/ \[[^\]]*\]/g, '');
-    commands.set(name, new Set([...everywhere, ...optionsIn(section)]));
+    const ofParent = commands.get(name.split(' ')[0]!) ?? everywhere;
+    commands.set(name, new Set([...ofParent, ...optionsIn(section)]));
   }
   return commands;
 }
