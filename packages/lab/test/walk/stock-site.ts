@@ -27,7 +27,9 @@ export async function stockPair(roots, names) {
     await site.powerOn(name);
     // Its unit is up before it has loaded its direct rules.
     if (names.includes('firewalld'))
-      await expect.poll(() => site.on(name).run('nft list ruleset')).toContain('table ip nat');
+      await expect
+        .poll(() => site.on(name).namespace.exec('nft', ['list ruleset']))
+        .toContain('table ip nat');
   });
   return site;
 }
