@@ -135,7 +135,7 @@ export const memberCases: readonly RemedyCase[] = [
       await Promise.all([fw2, fw3].map(loseData));
       return await fw1.problem('no-quorum');
     },
-    remedy: /run `(.+?)` on all survivors\. Then run `(.+?)` on one of them/,
+    remedy: /run `([^`]+)` on all survivors\. Then run `(.+?)` on one of them/,
     apply: async (site, ...commands) => {
       const printed = await site.fw1.type(...commands);
       await rebuild(site, site.fw1, addOthers.exec(printed)!.slice(1));
