@@ -153,6 +153,12 @@ export class TrafficGroup {
     return times.filter(([it]) => this.virtualAddresses.has(it)).map((it) => it.join(' '));
   }
 
+  /** VRRP may report MASTER for a moment after the VIPs have left, and the masqueraded flows with them. */
+  get #lacksVips(): boolean {
+    const isVisible = this.virtualAddresses.size > 0 && 'creationTimes' in this.#context.addresses;
+    return this.#policy.movesVips && isVisible && !this.vipStamps?.length;
+  }
+
   get #followsVips(): boolean {
     const isRouted = this.#roleOptions.isAsymmetric || this.#context.steering() !== null;
     return this.#policy.movesVips && !isRouted && !this.parts.forwarders.isShared;
@@ -287,7 +293,7 @@ export class TrafficGroup {
   /** The log has accepted an activation. */
   onActivation(node: string, index: number, before: GroupState): void {
     if (node === this.#options.node) {
-      this.parts.tenure.inferFrom(before, index);
+      if (!this.#lacksVips) this.parts.tenure.inferFrom(before, index);
       this.parts.reconciler.wasMaster = true;
     }
     this.parts.tenure.check();

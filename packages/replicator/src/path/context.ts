@@ -137,7 +137,7 @@ export class PathContext {
       forwards: group.forwards,
       wasMaster: group.wasMaster === true,
       hasResumed: group.hasResumed === true,
-      tenureMs: group.hasTenure ? this.nowMs - this.#tenureSinceMs[at]! : 0,
+      tenureMs: this.tenureMs(at),
       hold,
       isSteered: settings.isSteered,
       uptimeMs: generations.uptimeMs,
@@ -145,6 +145,11 @@ export class PathContext {
       isReplicated: (flow) => this.groupOf(flow) >= 0,
       isAdmitted: (flow) => admission.isAdmitted(flow),
     }));
+  }
+
+  /** For how long this daemon has had the group's present tenure. */
+  tenureMs(group: number): number {
+    return this.role(group).hasTenure ? this.nowMs - this.#tenureSinceMs[group]! : 0;
   }
 
   changeRevoked(changes: readonly KeyChange[]): void {

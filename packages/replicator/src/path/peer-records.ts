@@ -137,12 +137,14 @@ export class PeerRecords {
     return record;
   }
 
-  /** A standby returns what this MASTER's earlier daemon sent about a logged connection. The kernel is newer, and its resync will cover the record. */
+  /** A standby returns what this MASTER sent in its tenure about a logged connection. The kernel is newer, and its resync will cover the record. */
   #isOwnEcho(flow: FlowFields, tag: number, group: number): boolean {
     const { generations } = this.#context;
     const { hasResumed, hasTenure } = this.#context.role(group);
-    if (!hasResumed || !hasTenure || tag >= 0 || isClosingTcp(flow)) return false;
-    return generations.isOwn(-tag) && generations.isBeforeStart(-tag);
+    if (!hasTenure || tag >= 0 || isClosingTcp(flow)) return false;
+    if (!generations.isOwn(-tag)) return false;
+    if (generations.isBeforeStart(-tag)) return hasResumed === true;
+    return generations.ageMs(-tag) < this.#context.tenureMs(group);
   }
 
   /** Older releases send no time. */

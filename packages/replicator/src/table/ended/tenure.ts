@@ -29,6 +29,7 @@ export class Tenure {
   readonly #context: TenureContext;
   /** The earlier run has left no record, as a release before 0.5.0 does. Then only the log can show a tenure. */
   #isUnrecorded = true;
+  #vipsAtStart: readonly string[] | null = null;
 
   constructor(context: TenureContext) {
     this.#context = context;
@@ -64,8 +65,9 @@ export class Tenure {
     const { node, kernelIncarnation } = this.#context.options;
     const wasAuthoritative =
       before.promoted && before.node === node && before.kernelIncarnation === kernelIncarnation;
+    this.check();
     if (this.#isUnrecorded && wasAuthoritative)
-      this.#resume({ sinceIndex: index - 1, filledIndex: index, vips: null });
+      this.#resume({ sinceIndex: index - 1, filledIndex: index, vips: this.#vipsAtStart });
   }
 
   /**
@@ -111,13 +113,12 @@ export class Tenure {
   check(): void {
     const { record } = this;
     const vips = this.#context.vipStamps();
-    if (vips === null) this.#isUnrecorded = false;
+    this.#vipsAtStart ??= vips ?? [];
+    this.#isUnrecorded &&= !hasLostAny(this.#vipsAtStart, vips);
     if (record === null) return;
-    // The kernel deletes masqueraded flows with a VIP. One that has left and returned has a new creation time.
-    const present = new Set(vips);
-    const hasLostVip =
-      record.vips !== null && (vips === null || record.vips.some((it) => !present.has(it)));
-    const showsTraffic = Boolean(record.vips?.length) && this.#context.followsVips();
+    const hasLostVip = record.vips !== null && hasLostAny(record.vips, vips);
+    const showsTraffic =
+      this.isKnown && Boolean(record.vips?.length) && this.#context.followsVips();
     if (hasLostVip || (this.#hadRival && !showsTraffic)) this.end();
     else if (vips?.length !== record.vips?.length && this.isKnown) this.#set({ ...record, vips });
   }
@@ -176,4 +177,10 @@ export class Tenure {
     this.record = record;
     this.#context.wake();
   }
+}
+
+/** The kernel deletes masqueraded flows with a VIP. One that has left and returned has a new creation time. */
+function hasLostAny(before: readonly string[], now: readonly string[] | null): boolean {
+  const present = new Set(now);
+  return now === null || before.some((it) => !present.has(it));
 }
