@@ -21,7 +21,7 @@ const pageBytesMax = 16 * 1024 * 1024;
 
 /** What a MASTER has saved. */
 export interface SavedState {
-  /** Its clock stands still, so each flow has the timeout with which it was saved. */
+  /** Its clock is always 0, so each flow has the timeout with which it was saved. */
   readonly flows: FlowTable;
   readonly tenures: TenureRecords;
   /** The group of each revoked key. */
