@@ -37,6 +37,7 @@ import { addShutdownRoutes } from './routes/shutdown.ts';
 import { addSnapshotRoutes } from './routes/snapshot.ts';
 import { addStatusRoutes } from './routes/status.ts';
 import { addSurveyRoutes } from './routes/survey.ts';
+import { addTimelineRoutes } from './routes/timeline.ts';
 import { addTokenRoutes } from './routes/tokens.ts';
 import { addVerifyRoutes } from './routes/verify.ts';
 import { compileSerializer } from './serializer.ts';
@@ -98,6 +99,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addSnapshotRoutes(app, dependencies);
   addShutdownRoutes(app, dependencies);
   addEventRoutes(app, dependencies);
+  addTimelineRoutes(app, dependencies);
   addDocumentationRoutes(app, dependencies);
   await addDashboardRoutes(app, dependencies);
   return app;

@@ -1,3 +1,5 @@
+import type { Timeline, TimelineQuery } from './timeline-port.ts';
+
 /** One revision of the cluster settings. */
 export interface SettingsView {
   readonly revision: number;
@@ -72,5 +74,6 @@ export interface ClusterPorts {
   readonly settings?: SettingsPort | undefined;
   readonly bugReport?: (() => Promise<readonly MemberReport[]>) | undefined;
   readonly trial?: (() => Promise<readonly TrialMember[]>) | undefined;
+  readonly timeline?: ((query: Required<TimelineQuery>) => Promise<Timeline>) | undefined;
   readonly charts?: { samples(): readonly ChartSample[] } | undefined;
 }

@@ -21,4 +21,5 @@ export {
 export type { Problem, ProblemCode } from './problem.ts';
 export { RateLimit } from './rate-limit.ts';
 export { withoutSecrets } from './routes/config.ts';
+export type * from './timeline-port.ts';
 export type * from './token-port.ts';

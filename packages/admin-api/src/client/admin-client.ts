@@ -25,6 +25,7 @@ import type {
   SettingsView,
   TrialMember,
 } from '../cluster-ports.ts';
+import type { Timeline, TimelineQuery } from '../timeline-port.ts';
 import type {
   ApiToken,
   ApiTokenDelivery,
@@ -121,6 +122,12 @@ export class AdminClient {
   /** The changes of the active node that this node has applied, newest last. */
   async failovers(): Promise<readonly Failover[]> {
     return (await this.#array(soon('/v1/failovers'))) as Failover[];
+  }
+
+  /** The stored events of all reachable members. It needs no quorum. */
+  async timeline(query: TimelineQuery = {}, signal?: AbortSignal): Promise<Timeline> {
+    const path = `/v1/timeline?${parametersOf(query)}`;
+    return (await this.#object(soon(path, signal))) as unknown as Timeline;
   }
 
   /** Resolves when every member has compared, which takes a dump of each kernel; `repair` mends them first. */

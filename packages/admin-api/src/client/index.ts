@@ -33,6 +33,7 @@ export type {
   TrialMember,
 } from '../cluster-ports.ts';
 export type { ProblemCode } from '../problem.ts';
+export type * from '../timeline-port.ts';
 export type { ApiToken, ApiTokenDelivery, ApiTokenView, JoinTokenView } from '../token-port.ts';
 export {
   AdminClient,
