@@ -29,15 +29,12 @@ import type {
   SegmentLogSettings,
   TcpTransportOptions,
 } from 'raft-ts';
-import { replicatedProtocols } from './config/capture-options.ts';
+import { GATHER_MS_DEFAULT, replicatedProtocols } from './config/capture-options.ts';
 import { parsePrefix } from './config/ip.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT, type GroupSelector } from './config/vrrp-options.ts';
 import type { NetlinkKernelOptions } from './data-thread/kernel-options.ts';
 import type { KernelTimeouts } from './kernel/kernel-timeouts.ts';
-
-/** A flow in mode `async` is lost with the firewall for as long as its event waits. */
-const promptPace = { paceMsMin: 3, paceMsMax: 3 };
 
 /** Without an outcome for so long a proposal is sent again; apply tells duplicates (rule A1). */
 const proposalTimeoutMs = 1_500;
@@ -128,7 +125,9 @@ export function backupAddresses({ cluster }: DaemonConfig): ReadonlyMap<string, 
 }
 
 export function kernelOptions(config: DaemonConfig): NetlinkKernelOptions {
-  const { filter } = config.capture;
+  const { filter, gatherMs = GATHER_MS_DEFAULT } = config.capture;
+  // A flow in mode `async` is lost with the firewall for as long as its event waits.
+  const promptPace = { paceMsMin: gatherMs, paceMsMax: gatherMs };
   const { apply, tcpWindowTracking, eventBufferBytes } = config.kernel;
   const protocols = replicatedProtocols(filter);
   const { default: mode, rules } = replicationOptions(config);

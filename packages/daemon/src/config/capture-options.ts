@@ -39,9 +39,13 @@ export interface CaptureOptions {
   readonly filter: CaptureFilter;
   /** How long a delete that a lost address may have caused is held back (rule K6). */
   readonly destroyHoldMs: number;
+  /** The pause between two reads of kernel events. */
+  readonly gatherMs?: number;
   /** What a delete by another program on the active node means (rule K16). */
   readonly foreignDeletes: 'replicate' | 'restore';
 }
+
+export const GATHER_MS_DEFAULT = 3;
 
 /** As many as a kernel filter may name (`FILTER_VALUES_MAX` of `@raftwall/netlink`). */
 const protocolsMax = 200;
@@ -182,6 +186,11 @@ export const captureFields = {
     'How long to defer a delete that the loss of a VIP may have caused. At least three VRRP advert intervals are used.',
     integer(0, 60_000, 'milliseconds'),
     1000,
+  ),
+  gatherMs: defaulted(
+    'How long to gather kernel events between two reads. A higher value saves CPU, but a crash can lose the connections that opened within that time. It applies if any flow has the mode `async`. Each firewall may have its own value.',
+    integer(1, 100, 'milliseconds'),
+    GATHER_MS_DEFAULT,
   ),
   foreignDeletes: defaulted(
     'How to handle a flow that another program deletes on the active node: `replicate` the delete, or `restore` the flow.',

@@ -61,10 +61,15 @@ export function settingsFile(dataDir: string): string {
 }
 
 export function sharedSections(config: DaemonConfig): SharedSections {
-  const { node, peers, api, log, cluster, ...rest } = writtenConfig(config) as Section;
+  const { node, peers, api, log, cluster, capture, ...rest } = writtenConfig(config) as Section;
   const { members, pathChecks = 'move', ...shared } = cluster as Section;
+  const { gatherMs, ...sharedCapture } = capture as Section;
   // Releases before 0.5.0 reject the key, so its default is left out.
-  return { cluster: { ...shared, ...(pathChecks !== 'move' && { pathChecks }) }, ...rest };
+  return {
+    cluster: { ...shared, ...(pathChecks !== 'move' && { pathChecks }) },
+    capture: sharedCapture,
+    ...rest,
+  };
 }
 
 /** A firewall's running configuration is newer than the stored sections. A witness has only those, and the cluster settings. */

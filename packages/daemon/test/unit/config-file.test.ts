@@ -161,6 +161,7 @@ peers: { insecure: true }
           marks: [],
         },
         destroyHoldMs: 1000,
+        gatherMs: 3,
         foreignDeletes: 'replicate',
       },
       replication: {
