@@ -10,6 +10,7 @@ import type { GroupOptions, ReplicatorOptions } from '../options.ts';
 import type { GroupSettings } from '../path/channel.ts';
 import type { Activity, ReadinessSink } from '../ports.ts';
 import { Reach } from '../reach/reach.ts';
+import { takeoverMsOf } from '../role/contact.ts';
 import { policyOf } from '../role/modes/policies.ts';
 import type { ModePolicy } from '../role/modes/policy.ts';
 import { type NotReady, notReadyOf } from '../role/not-ready.ts';
@@ -193,6 +194,12 @@ export class TrafficGroup {
       resyncedLosses: reconciler.resyncedLosses,
       isTableFull: capture.isFull,
     };
+  }
+
+  /** For how long a standby that is cut off stays ready. */
+  get takeoverMs(): number {
+    if (!this.#policy.electsWithoutQuorum) return this.#roleOptions.readiness.quorumLostMs;
+    return takeoverMsOf({ options: this.#roleOptions, facts: this.#facts() });
   }
 
   get isReady(): boolean {

@@ -9,6 +9,7 @@ import { OlderMembers } from '../table/relay/older-members.ts';
 import type { EventDispatch } from './event-dispatch.ts';
 import type { TrafficGroup } from './group.ts';
 import type { FirewallContext } from './group-parts.ts';
+import { Successors } from './successors.ts';
 
 /** Keeps a firewall's data path informed of the cluster, and carries its messages where it has no link of its own. */
 export class PathLink {
@@ -22,6 +23,7 @@ export class PathLink {
   readonly #options: ReplicatorOptions;
   readonly #context: FirewallContext;
   readonly #groups: readonly TrafficGroup[];
+  readonly #successors: Successors;
   /** The members that were sent the last message for them. */
   readonly #reached = new Set<string>();
   #published = '';
@@ -36,6 +38,7 @@ export class PathLink {
     this.#options = options;
     this.#context = context;
     this.#groups = groups;
+    this.#successors = new Successors(context, groups);
     this.older = new OlderMembers(options.node, {
       ...context,
       groupOf: (flow) => groups[context.selectors.indexOf(flow)]?.name,
@@ -104,18 +107,20 @@ export class PathLink {
       this.#options.replication?.asymmetric ||
       this.#context.steering() !== null ||
       this.#groups.some(({ parts }) => parts.forwarders.isShared);
-    const reachesAll = others.every(
-      (it) => !it.ready || (connected.includes(it) && this.#reached.has(it.id)),
+    const peers = connected.map(({ id }) => id);
+    const standbys = this.#successors.among(
+      others.filter(({ ready }) => ready).map(({ id }) => id),
     );
+    const reachesAll = standbys.every((id) => peers.includes(id) && this.#reached.has(id));
     return {
       number: isListed ? firewalls.filter(({ id }) => id < node).length : unlistedNumber,
       firewalls: firewalls.length,
       isSteered: this.#context.steering() !== null && !this.#options.replication?.asymmetric,
-      peers: connected.map(({ id }) => id),
-      standbys: others.filter(({ ready }) => ready).map(({ id }) => id),
+      peers,
+      standbys,
       hasQuorum: quorum,
       isInSync: this.#groups.every(({ isReady }) => isReady),
-      needsLog: connected.some(({ id, ready }) => ready && !this.#reached.has(id)),
+      needsLog: standbys.some((id) => peers.includes(id) && !this.#reached.has(id)),
       commitsRarely: reachesAll && !isRouted && state.featureLevel >= closedListLevel,
       timeouts: this.#groups[0]!.applier.hold.timeouts,
       groups: this.#groups.map((group) => group.pathSettings),

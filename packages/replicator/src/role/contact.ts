@@ -63,7 +63,7 @@ export function observeContact(turn: Turn, policy: ModePolicy, hasWritten: boole
  * By then VRRP has replaced a MASTER that has failed: it needs three adverts and a skew of up to one more. The limit is the time at which
  * a standby would preempt a MASTER whose daemon has died: its liveness script fails after 7 s, and then three adverts are too low.
  */
-export function takeoverMsOf({ options, facts }: Turn): number {
+export function takeoverMsOf({ options, facts }: Pick<Turn, 'options' | 'facts'>): number {
   const { quorumLostMs } = options.readiness;
   const { advertIntervalMs } = facts.vrrp;
   const stickyMs = quorumLostMs + beaconMs;

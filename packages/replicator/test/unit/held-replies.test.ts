@@ -36,6 +36,23 @@ describe('a held reply in mode sync', () => {
     expect([fw1.kernel.released, fw1.counters.syncProtected, fw1.table.size]).toEqual([[id], 1, 2]);
   });
 
+  it.each([
+    ['needs the commit while a standby that is cut off can still take over', 'fw1', 1_000, false],
+    ['needs no commit once that standby has stepped back', 'fw1', 10_000, true],
+    ['needs the commit if another leader may still reach that standby', 'fw2', 10_000, false],
+  ])('%s', async (_, leader, silenceMs, passes) => {
+    const { cluster, clock, fw1, fw3, stall } = await site(sync);
+    fw3.connected = false;
+    await clock.advance(silenceMs);
+    expect(fw3.replicator.isReady).toBe(silenceMs < 10_000);
+    cluster.elect(leader);
+    stall();
+    await clock.advance(0);
+    const id = fw1.kernel.holdReply(flowOf(synAck));
+    await clock.advance(1);
+    expect(fw1.kernel.released.includes(id)).toBe(passes);
+  });
+
   it('is protected during an election', async () => {
     const { cluster, clock, fw1 } = await site(sync);
     cluster.elect('');

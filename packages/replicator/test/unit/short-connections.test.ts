@@ -37,6 +37,20 @@ describe('a connection that closes before its commit', () => {
     expect(fw1.counters).toMatchObject({ reconcileRepairs: 0, lookups: 0 });
   });
 
+  it('gets no row either while a member is down', async () => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw3.connected = false;
+    await clock.advance(10_000);
+    fw1.kernel.born(flowOf({ sport: 2 }));
+    await clock.advance(10);
+    fw1.kernel.born(flowOf());
+    await clock.advance(200);
+    fw1.kernel.changed(closed());
+    await clock.advance(1_000);
+    expect(fw2.table.find(flowOf())).toBe(-1);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+  });
+
   it('closes on the standbys at once after a silence', async () => {
     const { clock, fw1, fw2 } = await opened();
     fw1.kernel.changed(closed());
