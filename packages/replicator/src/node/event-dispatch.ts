@@ -99,10 +99,11 @@ export class EventDispatch {
     else events.destroy += 1;
   }
 
-  #add({ clashes, failedSends, attributesRefused, ...counts }: PathCounts): void {
+  #add({ clashes, failedSends, attributesRefused, mergedEvents, ...counts }: PathCounts): void {
     const { counters } = this.#dependencies;
     for (const name of Object.keys(counts) as (keyof typeof counts)[])
       counters[name] += counts[name];
+    counters.events.update += mergedEvents;
     for (const name of attributesRefused) countBy(counters.attributesRefused, name);
     if (clashes > 0) countBy(counters.relayConflicts, 'reply', clashes);
     if (failedSends > 0) countBy(counters.kernelFailures, 'send', failedSends);

@@ -37,7 +37,7 @@ export interface PathSettings {
   readonly firewalls: number;
   /** All packets of a flow pass one firewall, which may be a standby. */
   readonly isSteered: boolean;
-  /** The other firewalls that are connected, and those that the log shows as ready. */
+  /** The other firewalls that are connected, and those that can take the traffic over. */
   readonly peers: readonly string[];
   readonly standbys: readonly string[];
   readonly hasQuorum: boolean;
@@ -149,6 +149,8 @@ export class PathCounts {
   /** Of `relayConflicts` and `kernelFailures`. */
   clashes = 0;
   failedSends = 0;
+  /** Of `events.update`: those that the record of a young connection has taken. */
+  mergedEvents = 0;
 }
 
 export interface PathEvents {

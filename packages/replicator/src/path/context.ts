@@ -76,13 +76,20 @@ export class PathContext {
     this.options = options;
     this.ports = ports;
     this.setup = setup;
-    this.records = new PendingRecords(setup.cacheSizes.pendingRecords);
+    this.records = new PendingRecords(setup.cacheSizes.pendingRecords, (it) =>
+      this.feed.young.release(it),
+    );
     this.newEntries = new NewEntries(setup.cacheSizes.newEntries);
     this.domains = groups.map(() => new Domain(options.domain));
     this.admission = new Admission(options.capture, new ReplicationRules(replication));
     this.hold = new Hold(options.applier, (flow) => this.admission.isSync(flow));
     this.generations = new GenerationClock(ports.clock, ports.wallClockMs?.());
-    this.feed = new NodeFeed(ports, Boolean(ports.sendToPeer), options.capture.windowOperationsMax);
+    this.feed = new NodeFeed(
+      ports,
+      this.records,
+      Boolean(ports.sendToPeer),
+      options.capture.windowOperationsMax,
+    );
     this.clashed = new WaitingList(clashedMs, 4_096, ports.clock);
     this.deadlineMs = replication.syncDeadlineMs;
     this.nowMs = ports.clock.nowMs();
@@ -97,6 +104,7 @@ export class PathContext {
   setSettings(settings: PathSettings): void {
     for (const [at, { hasTenure }] of this.settings.groups.entries())
       if (!hasTenure) this.#tenureSinceMs[at] = this.ports.clock.nowMs();
+    this.feed.young.releaseAll();
     this.settings = settings;
     this.generations.memberNumber = settings.number;
     this.hold.timeouts = settings.timeouts;

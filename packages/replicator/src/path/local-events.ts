@@ -24,6 +24,9 @@ import type { Reports } from './reports.ts';
 /** No open flow of another firewall is written with so short a timeout. */
 const freshMs = 500;
 
+/** In place of an event's value: a young connection's record has taken the event, so the node does not get it. */
+const absorbed = -2;
+
 /** Sees each event of a replicated tuple first. */
 export type EventObserver = (key: FlowKeyProbe, kind: number, entry: FlowFields) => void;
 
@@ -59,11 +62,18 @@ export class LocalEvents {
       if (kind === KernelEventKind.destroy) value = this.#onDestroy(known, entry, portId);
       else if (context.isActive(group) || (portId === 0 && context.options.applier.writesKernel)) {
         if (kind === KernelEventKind.new) this.#onNew(known);
-        value = this.#onChange(known, entry, group);
+        value = this.#onChange(
+          known,
+          entry,
+          group,
+          kind === KernelEventKind.update && portId === 0,
+        );
       }
+      if (value === absorbed) return;
+      if (known !== undefined) context.feed.young.release(known);
       if (entry.attributes & promptAttributes) context.feed.expedite();
     }
-    context.feed.add(kind, entry, value, portId);
+    context.feed.addKernelEvent(kind, entry, value, portId);
   }
 
   /** A whole entry of a new connection that no event has shown. */
@@ -136,8 +146,16 @@ export class LocalEvents {
     if (known !== undefined && known.entry !== 'missing') known.entry = 'deleted';
   }
 
-  /** @returns the event's value for the node */
-  #onChange(known: Pending | undefined, entry: FlowFields, group: number): number {
+  /**
+   * @param isLaterPacket the event is neither the entry's first nor a program's
+   * @returns the event's value for the node
+   */
+  #onChange(
+    known: Pending | undefined,
+    entry: FlowFields,
+    group: number,
+    isLaterPacket: boolean,
+  ): number {
     const context = this.#context;
     const { newEntries } = context;
     const { hash } = this.#key;
@@ -157,7 +175,16 @@ export class LocalEvents {
     const record = this.#open(known, entry, group, ageMs);
     if (ageMs > 0 || !isWhole) return this.#lookUp(record);
     this.#publish(record, true);
-    return record.generation;
+    if (!isLaterPacket || !this.#mayWait(entry, group)) return record.generation;
+    context.feed.young.add(record, context.nowMs);
+    return absorbed;
+  }
+
+  /** Whether nothing depends on an early commit of this new connection. */
+  #mayWait(entry: FlowFields, group: number): boolean {
+    const { settings, admission } = this.#context;
+    if (!settings.commitsRarely || !this.#context.logs(group)) return false;
+    return (entry.attributes & promptAttributes) === 0 && !admission.isSync(entry);
   }
 
   /** A handshake can take over an entry without a NEW. Its state then goes back, and a copy is no longer liberal. */
@@ -207,7 +234,9 @@ export class LocalEvents {
     // The standbys need the end of the handshake, or the next MASTER would let the idle connection expire. In mode `sync` it never does.
     if (merged === 'advanced')
       this.#publish(known, isOpenTcp(entry) && !context.admission.isSync(entry));
-    return 0;
+    if (!known.isYoung || merged === 'rival' || entry.attributes & promptAttributes) return 0;
+    context.feed.counts.mergedEvents += 1;
+    return absorbed;
   }
 
   #onDestroy(known: Pending | undefined, entry: FlowFields, portId: number): number {

@@ -2,7 +2,9 @@ import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
 import type { Clock } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import { eventsPerReceipt, type FromPath, PathCounts, portIdFactor } from './channel.ts';
+import type { PendingRecords } from './pending-records.ts';
 import { RecordWriter } from './record-list.ts';
+import { YoungConnections } from './young-connections.ts';
 
 interface FeedPorts {
   readonly clock: Clock;
@@ -25,6 +27,7 @@ export class NodeFeed {
   losses = 1;
   /** Nothing is gathered until then. */
   promptUntilMs = Number.NEGATIVE_INFINITY;
+  readonly young: YoungConnections;
   readonly #ports: FeedPorts;
   readonly #gathers: boolean;
   readonly #recordsMax: number;
@@ -35,19 +38,32 @@ export class NodeFeed {
   #unread = 0;
   #hasLost = false;
 
-  constructor(ports: FeedPorts, gathers: boolean, batchSize: number) {
+  constructor(ports: FeedPorts, pending: PendingRecords, gathers: boolean, batchSize: number) {
+    this.young = new YoungConnections((record) => {
+      pending.writeEvent(this.#records, record);
+      this.#flushIfFull();
+    });
     this.#ports = ports;
     this.#gathers = gathers;
     this.#recordsMax = Math.min(1_000, batchSize);
     this.#alarm = new Alarm(ports.clock, () => this.flush());
   }
 
-  add(kind: number, flow: FlowFields, value = 0, portId = 0): void {
+  /** The caller has released the young connection with this key. */
+  addKernelEvent(kind: number, flow: FlowFields, value: number, portId: number): void {
     this.#records.add(flow, kind + portId * portIdFactor, value);
-    if (this.#records.count >= this.#recordsMax) this.flush();
+    this.#flushIfFull();
+  }
+
+  /** An event of the data path itself. It may concern any young connection. */
+  add(kind: number, flow: FlowFields, value = 0): void {
+    this.young.releaseAll();
+    this.#records.add(flow, kind, value);
+    this.#flushIfFull();
   }
 
   addExpectation(kind: number, expectation: ExpectationFields): void {
+    this.young.releaseAll();
     this.#records.addExpectation(expectation, kind);
     this.expedite();
   }
@@ -59,12 +75,15 @@ export class NodeFeed {
 
   /** A packet waits for the commit of the events so far. */
   urge(): void {
+    this.young.releaseAll();
     this.#isUrgent = true;
     this.flush();
   }
 
   /** Call it after each batch of work. */
   check(nowMs: number): void {
+    if (this.#gathers && nowMs >= this.promptUntilMs) this.young.releaseDue(nowMs);
+    else this.young.releaseAll();
     const hasEvents = this.#records.count > 0;
     const dueMs = this.#sentAtMs + (hasEvents ? gatherMs : countsMs);
     const isPrompt = !this.#gathers || (hasEvents && nowMs < this.promptUntilMs);
@@ -78,6 +97,7 @@ export class NodeFeed {
   }
 
   post(message: FromPath): void {
+    this.young.releaseAll();
     if (this.#records.count > 0) this.flush();
     this.#ports.post(message);
   }
@@ -93,8 +113,9 @@ export class NodeFeed {
   flush(): void {
     if (this.#hasLost || (this.#gathers && this.#unread >= unreadMax)) {
       this.#records.reset();
-      if (!this.#hasLost) this.noteLoss(1);
+      if (this.#hasLost) return;
       this.#hasLost = true;
+      this.noteLoss(1);
       return;
     }
     this.#unread += 1;
@@ -108,5 +129,9 @@ export class NodeFeed {
 
   stop(): void {
     this.#alarm.stop();
+  }
+
+  #flushIfFull(): void {
+    if (this.#records.count >= this.#recordsMax) this.flush();
   }
 }

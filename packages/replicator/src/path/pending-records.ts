@@ -8,6 +8,7 @@ import {
   PROBE_WORDS_MAX,
 } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
+import { KernelEventKind } from '../ports.ts';
 import { type Merged, merge, phaseOf, type Version } from './merge.ts';
 import { Verdict } from './peer-message.ts';
 import type { RecordWriter } from './record-list.ts';
@@ -41,6 +42,8 @@ export class Pending {
   isProposed = false;
   /** Packets have used its entry here. */
   isLocal = false;
+  /** It waits in `YoungConnections`. */
+  isYoung = false;
   /** Of the last write, here or for a held reply. */
   verdict: number = Verdict.later;
   /** The last epoch whose active node has got the connection, and the last that has got all of the record. */
@@ -82,6 +85,7 @@ export class PendingRecords {
   /** Chains of cells, each as its number plus 1. Most keys have no record, and one read shows that. */
   readonly #buckets: Int32Array;
   readonly #mask: number;
+  readonly #beforeRemoval: (record: Pending) => void;
   readonly #chained: number[] = [];
   readonly #byCell: (Pending | undefined)[] = [];
   readonly #flows = new OperationCells();
@@ -93,7 +97,8 @@ export class PendingRecords {
   #oldest: Pending | undefined;
   #newest: Pending | undefined;
 
-  constructor(buckets: number) {
+  constructor(buckets: number, beforeRemoval: (record: Pending) => void = () => {}) {
+    this.#beforeRemoval = beforeRemoval;
     this.#buckets = new Int32Array(buckets);
     this.#mask = buckets - 1;
   }
@@ -156,6 +161,12 @@ export class PendingRecords {
     writer.addPacked(this.#flows, cell, isLogged ? 0 - generation : generation, revision);
   }
 
+  /** Packs the record as the event that opens its connection for the log. */
+  writeEvent(writer: RecordWriter, { cell, generation }: Pending): void {
+    assert(cell >= 0, 'a removed record is passed on');
+    writer.addPacked(this.#flows, cell, KernelEventKind.update, generation);
+  }
+
   store(record: Pending, flow: FlowFields): void {
     const key = this.#probe.load(this.#keys, record.cell * PROBE_WORDS_MAX);
     const phase = phaseOf(flow);
@@ -166,6 +177,7 @@ export class PendingRecords {
 
   remove(record: Pending): void {
     assert(!record.isRemoved, 'a record is removed twice');
+    this.#beforeRemoval(record);
     const bucket = record.hash & this.#mask;
     const chained = this.#chained;
     let before = this.#buckets[bucket]! - 1;

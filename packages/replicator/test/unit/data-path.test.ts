@@ -1,59 +1,16 @@
 import { expect, it } from 'vitest';
 import { packFlows } from '../../src/flows/packed-flows.ts';
-import { replicationDefaults } from '../../src/options.ts';
 import { eventsPerReceipt } from '../../src/path/channel.ts';
-import { DataPath, Reason } from '../../src/path/data-path.ts';
+import { Reason } from '../../src/path/data-path.ts';
 import { FreezeWatch } from '../../src/path/freeze-watch.ts';
 import { GenerationClock } from '../../src/path/generation-clock.ts';
 import { RecordReader, RecordWriter } from '../../src/path/record-list.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
-import { FakeKernel } from '../support/fake-kernel.ts';
 import { flowOf, Status } from '../support/flows.ts';
+import { pair } from '../support/linked-paths.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 const synAck = flowOf({ state: 2, status: Status.confirmed | Status.seenReply });
-
-/** Two linked data paths whose nodes hang after the start. fw1 is active. */
-async function pair(mode = 'async') {
-  const clock = new ManualClock();
-  const { options } = (await activeCluster()).node('fw1').replicator;
-  const replication = { ...replicationDefaults, default: mode };
-  const nodes = ['fw1', 'fw2'].map((node, number) => {
-    const [kernel, posted, sent] = [new FakeKernel(), [], []];
-    const sendToPeer = (_, bytes) => {
-      sent.push(bytes);
-      queueMicrotask(() => nodes[1 - number].path.onPeerMessage(node, bytes));
-      return true;
-    };
-    const path = new DataPath({
-      kernel,
-      clock,
-      replyQueue: kernel.replyQueue,
-      sendToPeer,
-      post: (it) => posted.push(it),
-    });
-    const peers = [`fw${2 - number}`];
-    const groups = [{ mode: number === 0 ? 'active' : 'standby', epoch: 1, active: 'fw1' }];
-    const settings = {
-      number,
-      peers,
-      standbys: peers,
-      hasQuorum: true,
-      timeouts: options.applier,
-      groups,
-    };
-    path.onMessage({
-      kind: 'start',
-      id: 1,
-      options: { ...options, node, replication },
-      index: 0,
-    });
-    path.onMessage({ kind: 'settings', settings });
-    return { kernel, path, posted, sent, settings };
-  });
-  await clock.advance(1);
-  return { clock, fw1: nodes[0], fw2: nodes[1] };
-}
 
 it('a held reply passes, and its flow is in the other kernel, while both nodes hang', async () => {
   const { clock, fw1, fw2 } = await pair('sync');

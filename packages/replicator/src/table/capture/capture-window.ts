@@ -85,6 +85,10 @@ export class CaptureWindow {
   }
 
   create(probe: FlowKeyProbe, flow: FlowFields, generation = 0): void {
+    if (generation > 0 && isClosedTcp(flow) && this.#context.commitsRarely()) {
+      this.#listClosed(probe, flow, generation);
+      return;
+    }
     if (this.expectations.waiting > 0) this.expectations.admit(probe.text());
     const kind = this.#flows.kindOf(probe);
     const isReplaced = kind === PendingKind.delete || kind === PendingKind.replace;
@@ -98,16 +102,19 @@ export class CaptureWindow {
       this.put(probe, PendingKind.update, flow);
     else {
       this.#flows.merge(cell, probe, flow);
-      if (isClosedTcp(flow) && this.#context.commitsRarely()) this.#close(cell, probe, flow);
+      if (!isClosedTcp(flow) || !this.#context.commitsRarely()) return;
+      const generation = this.#flows.takeGeneration(cell);
+      if (generation > 0) this.#listClosed(probe, this.#flows.read(cell), generation);
     }
   }
 
   /** A connection that has closed before its commit needs no row. */
-  #close(cell: number, probe: FlowKeyProbe, flow: FlowFields): void {
-    const generation = this.#flows.moveCreate(cell, this.#closed);
-    if (generation === 0) return;
+  #listClosed(probe: FlowKeyProbe, flow: FlowFields, generation: number): void {
+    if (this.#isEmpty) this.#sinceMs = this.#context.clock.nowMs();
+    this.#closed.create(flow);
     this.#closedGenerations.push(generation);
-    this.end(probe, flow);
+    if (this.isKnown(probe)) this.end(probe, flow);
+    this.#checkLimits();
   }
 
   /** @param isRevoked whether a program has deleted it. Then packets through another firewall must not bring it back. */
@@ -127,6 +134,10 @@ export class CaptureWindow {
   put(probe: FlowKeyProbe, kind: number, flow: FlowFields, generation = 0): void {
     if (this.#isEmpty) this.#sinceMs = this.#context.clock.nowMs();
     this.#flows.put(probe, kind, flow, generation);
+    this.#checkLimits();
+  }
+
+  #checkLimits(): void {
     const { outbox } = this;
     if (outbox.epoch === 0) return;
     // A batch is applied in one go, so it must not hold anybody's loop for long.

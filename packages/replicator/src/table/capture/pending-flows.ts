@@ -97,10 +97,15 @@ export class PendingFlows {
     this.#fill(cell, kind, probe, isWhole ? flow : unpacked);
   }
 
-  /** Writes the create of a connection that the other firewalls know by its generation, which the cell then loses. @returns that, or 0 */
-  moveCreate(cell: number, writer: OperationWriter): number {
+  /** The flow is valid until the next `read`, `merge` or `writeTo`. */
+  read(cell: number): FlowFields {
+    this.#cells.read(cell, unpacked);
+    return unpacked;
+  }
+
+  /** The cell loses the generation by which the other firewalls know its connection. @returns that, or 0 */
+  takeGeneration(cell: number): number {
     const generation = this.#generations[cell]!;
-    if (generation > 0) this.#cells.writeTo(cell, writer);
     this.#generations[cell] = 0;
     return generation;
   }

@@ -164,8 +164,8 @@ export class Reconciler {
     try {
       publish();
       if (applier.mode !== 'active') path.watch(true);
-      // The data path may have closed connections to report.
-      if (truth === 'table') await readEvents(kernel, clock);
+      // The data path may have closed or young connections to report.
+      await readEvents(kernel, clock);
       // A row that is being written would look like a difference.
       await applier.drained();
       await scan.run(observer);

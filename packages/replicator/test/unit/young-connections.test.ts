@@ -1,0 +1,62 @@
+import { expect, it } from 'vitest';
+import { PathEvent, portIdFactor } from '../../src/path/channel.ts';
+import { RecordReader } from '../../src/path/record-list.ts';
+import { flowOf, Status } from '../support/flows.ts';
+import { pair } from '../support/linked-paths.ts';
+
+const [SYN_SENT, SYN_RECV, ESTABLISHED, FIN_WAIT, TIME_WAIT] = [1, 2, 3, 4, 7];
+const syn = { kind: PathEvent.new, state: SYN_SENT, opens: false };
+const opening = (state) => ({ kind: PathEvent.update, state, opens: true });
+
+/** A connection has just been established on an active node that commits rarely. */
+async function established(mode = 'async') {
+  const { clock, fw1, fw2 } = await pair(mode);
+  fw1.path.onMessage({ kind: 'settings', settings: { ...fw1.settings, commitsRarely: true } });
+  fw1.kernel.born(flowOf({ state: SYN_SENT, status: Status.confirmed }));
+  fw1.kernel.changed(flowOf({ state: SYN_RECV, status: Status.confirmed | Status.seenReply }));
+  fw1.kernel.changed(flowOf());
+  await clock.advance(30);
+  return { clock, fw1, fw2 };
+}
+
+function eventsOf({ posted }) {
+  const events = [];
+  for (const { records } of posted.filter(({ kind }) => kind === 'events')) {
+    for (const reader = new RecordReader().reset(records); reader.next(); ) {
+      const { tag, flow, value } = reader;
+      events.push({ kind: tag % portIdFactor, state: flow.tcpState, opens: value > 0 });
+    }
+  }
+  return events;
+}
+
+it('the main thread gets one record for all changes of a short connection', async () => {
+  const { clock, fw1, fw2 } = await established();
+  expect(fw2.kernel.get(flowOf()).tcpState).toBe(ESTABLISHED);
+  for (const state of [FIN_WAIT, TIME_WAIT]) fw1.kernel.changed(flowOf({ state }));
+  await clock.advance(300);
+  expect(eventsOf(fw1)).toEqual([syn, opening(TIME_WAIT)]);
+  expect(fw1.posted.reduce((sum, { counts }) => sum + (counts?.mergedEvents ?? 0), 0)).toBe(3);
+});
+
+it.each([
+  ['a reader', ({ path }) => path.onMessage({ kind: 'catch-up', id: 2 })],
+  ['a move', ({ path }) => path.onMessage({ kind: 'hurry' })],
+  [
+    'a change of the cluster',
+    ({ path, settings }) => path.onMessage({ kind: 'settings', settings }),
+  ],
+  ['a delete', ({ kernel }) => kernel.died(flowOf())],
+  ["the tuple's next handshake", ({ kernel }) => kernel.changed(flowOf({ state: SYN_RECV }))],
+])('%s does not overtake a young connection', async (_, act) => {
+  const { clock, fw1 } = await established();
+  expect(eventsOf(fw1)).toEqual([syn]);
+  act(fw1);
+  await clock.advance(30);
+  expect(eventsOf(fw1).slice(0, 2)).toEqual([syn, opening(ESTABLISHED)]);
+});
+
+it('a connection in the mode sync does not wait', async () => {
+  const { fw1 } = await established('sync');
+  expect(eventsOf(fw1)).toContainEqual(opening(SYN_RECV));
+});
