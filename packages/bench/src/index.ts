@@ -42,8 +42,9 @@ async function run(benchmark: Benchmark, request: Request): Promise<void> {
       console.log(
         `\n${benchmark.method}\n\n${tableOf({ ...benchmark, rows: measured }, samples, release.version)}\n`,
       );
-    for (const [key, ratio] of ratiosToRelease(samples, benchmark.rows))
-      console.log(`${key} / ${release.version}: ${figure(ratio)}`);
+    for (const side of ['raftwall', 'gather', 'sync'] as const)
+      for (const [key, ratio] of ratiosToRelease(samples, benchmark.rows, side))
+        console.log(`${key}, ${side} / ${release.version}: ${figure(ratio)}`);
     if (!request.isRecorded || unpublished.includes(benchmark)) return;
     const result = { machine, runs: request.runs, release: release.version, samples };
     recordResults(benchmarks, { [benchmark.name]: result });

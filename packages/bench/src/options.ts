@@ -7,7 +7,7 @@ export interface Request extends Options {
   readonly isRecorded: boolean;
 }
 
-/** @throws {Error} If the benchmark has no such option, side or value. */
+/** @throws {Error} If the benchmark has no such option, side, case or value. */
 export function parseOptions(benchmark: Benchmark, args: readonly string[]): Request {
   const { values } = parseArgs({
     args: [...args],
@@ -15,16 +15,26 @@ export function parseOptions(benchmark: Benchmark, args: readonly string[]): Req
       ...Object.fromEntries(benchmark.settings.map((name) => [name, { type: 'string' } as const])),
       runs: { type: 'string' },
       side: { type: 'string', multiple: true },
+      case: { type: 'string', multiple: true },
       threads: { type: 'boolean' },
       profile: { type: 'string' },
       record: { type: 'boolean' },
     },
   });
-  const { side = benchmark.sides, threads = false, profile, record = false, ...texts } = values;
-  const sides = benchmark.sides.filter((name) => side.includes(name));
-  if (sides.length < side.length) {
-    throw new Error(`${benchmark.name} has the sides ${benchmark.sides.join(', ')}.`);
-  }
+  const { side, case: named, threads = false, profile, record = false, ...texts } = values;
+  const { optionalSides = [], cases: allCases = [] } = benchmark;
+  const choose = <Name extends string>(
+    kind: string,
+    known: readonly Name[],
+    wanted: readonly string[],
+  ): Name[] => {
+    const chosen = known.filter((it) => wanted.includes(it));
+    if (chosen.length < wanted.length)
+      throw new Error(`The ${kind} of ${benchmark.name} are: ${known.join(', ') || 'none'}.`);
+    return chosen;
+  };
+  const sides = choose('sides', [...benchmark.sides, ...optionalSides], side ?? benchmark.sides);
+  const cases = choose('cases', allCases, named ?? allCases);
   if (record && Object.keys(values).some((name) => name !== 'record' && name !== 'runs')) {
     throw new Error('--record allows only --runs, because the page describes the default method.');
   }
@@ -37,6 +47,7 @@ export function parseOptions(benchmark: Benchmark, args: readonly string[]): Req
     runs: benchmark.runs ?? 5,
     ...numbers,
     sides,
+    cases,
     threads,
     profile: profile === undefined ? null : resolve(process.env['INIT_CWD'] ?? '.', profile),
     isRecorded: record || args.length === 0,

@@ -3,6 +3,7 @@ import { burst } from './burst.ts';
 import { connect, crash } from './connect.ts';
 import { cpu } from './cpu.ts';
 import { delay } from './delay.ts';
+import { down } from './down.ts';
 import { idle } from './idle.ts';
 import { large } from './large.ts';
 import { lone } from './lone.ts';
@@ -24,9 +25,11 @@ export const benchmarks: readonly Benchmark[] = [
   mix,
   idle,
   delay,
+  rate,
   burst,
   wrk,
   connect,
+  down,
   pause,
   large,
   lone,
@@ -36,7 +39,6 @@ export const benchmarks: readonly Benchmark[] = [
 /** They only print their figures. */
 export const unpublished: readonly Benchmark[] = [
   cpu,
-  rate,
   crash,
   takeover,
   restore,

@@ -1,78 +1,119 @@
-import { execFileSync } from 'node:child_process';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { plan } from '@raftwall/lab';
-import type { Benchmark, Options, Sample } from '../benchmark.ts';
-import { Lab, namespaceOf } from '../lab/lab.ts';
-import { prefer } from '../lab/launcher.ts';
-import { AskedProcess } from '../load/asked-process.ts';
-import { answerInKernel, type DatagramRequest, queryNumber } from '../load/datagrams.ts';
-import { dumpFlows, isReplied } from '../load/flow-set.ts';
-import { cpuUsOfAll } from '../load/process-cpu.ts';
+import type { Firewall } from '@raftwall/lab';
+import { type ConntrackEntry, ConntrackStatus } from '@raftwall/netlink';
+import { type Benchmark, isRaftwall, type Options, type Sample, type Side } from '../benchmark.ts';
+import { type Lab, namespaceOf } from '../lab/lab.ts';
+import { prefer, setRealTime } from '../lab/launcher.ts';
+import { type PacketSource, usePacketLab } from '../lab/packet-lab.ts';
+import { type Loss, lossOf } from '../load/burst-loss.ts';
+import { dumpFlows, type FlowSet } from '../load/flow-set.ts';
+import { burstRates, findOverload, transitMsMax } from '../load/overload-search.ts';
+import { flowOf, type PacketLoad, scripts } from '../load/packet-plan.ts';
+import { figure } from '../report/page.ts';
+import { reported } from '../run.ts';
 
-type Host = AskedProcess<DatagramRequest, DatagramRequest>;
-
-const cluster = { rules: { extra: ['-A FORWARD -i eth1 -p udp -j ACCEPT'] } };
+const sessionsPerSecond = 100;
+const reachedShareMin = 0.98;
+/** A virtual machine can lose its cores for a moment. */
+const attemptsMax = 3;
+const memberDevice = 'eth2';
 
 export const burst: Benchmark = {
   name: 'burst',
   title: 'Crash during a burst',
-  method: `Daemons that have just started get 20,000 real UDP queries a second through SNAT. After 2 s the active daemon and the load are killed together.
-A flow is lost if it was answered, and a remaining kernel lacks it after the failover. The server's kernel answers, and the client has raftwalld's priority.
-A side that slows the client down has less to lose.
-These figures apply only while the daemons keep up. On slower or busier cores the same burst overloads raftwall, and a crash loses thousands of flows.`,
+  method: `Daemons that have just started get answered UDP queries through SNAT, and ${sessionsPerSecond} new TCP sessions a second. After 2 s the active firewall is cut off and loses power.
+A flow is lost if a remaining kernel lacks it after the failover. The source has real-time priority above all daemons, and a run counts only if it reaches ${100 * reachedShareMin} % of its rate.
+First the rate rises in steps from ${figure(burstRates[0]!)} to ${figure(burstRates.at(-1)!)} a second, or to the source's limit, with one run each. The other rows have the first rate at which the last release loses a third.`,
   rows: [
-    { key: 'lost', title: 'flows lost' },
-    { key: 'answered', title: 'queries answered a second' },
+    {
+      key: 'keptUp',
+      title: `last step that lost no query older than ${transitMsMax} ms, queries/s`,
+    },
+    { key: 'reached', title: 'overload: queries answered a second' },
+    { key: 'lostQueries', title: 'queries lost' },
+    { key: 'lostPercent', title: 'queries lost, %' },
+    { key: 'lostSessions', title: 'TCP sessions lost' },
+    { key: 'oldestSession', title: 'age of the oldest lost session, ms' },
   ],
-  sides: ['raftwall', 'conntrackd', 'cache'],
+  sides: ['raftwall', 'release', 'conntrackd', 'cache'],
+  optionalSides: ['gather'],
+  showsRelease: true,
   settings: ['rate', 'seconds'],
-  measure: (side, options) =>
-    Lab.use(side, { ...options, cluster, needsVips: true }, (lab) => measure(lab, options)),
+  findRate: (options) =>
+    findOverload(options.sides, (side, rate) =>
+      reported(`burst, ${side}, step of ${figure(rate)}`, () =>
+        validRun(side, { ...options, rate }),
+      ),
+    ),
+  measure: async (side, options) => {
+    const sample = await validRun(side, options);
+    if (sample === null) throw new Error('The source cannot reach this rate.');
+    return sample;
+  },
 };
 
-async function measure(lab: Lab, { rate = 20_000, seconds = 2 }: Options): Promise<Sample> {
-  const { hostA } = lab.cluster.topology;
-  const client: Host = new AskedProcess('datagrams-process.js', [], hostA.name);
-  await answerInKernel(lab.cluster.topology);
-  await client.ask({ kind: 'bind', flows: rate * (seconds + 1) });
-  // Packets from a network do not wait until the daemons are idle.
-  prefer(client.pid);
-  const loadStartUs = cpuUsOfAll([client.pid]);
-  const { activeUs, standbyUs, loadUs, elapsedMs } = await withRealTimePriority(async () => {
-    const { value: startMs, ...cpu } = await lab.observe('burst', async () => {
-      await client.ask({ kind: 'send', host: plan.hostB, perSecond: rate });
-      return sleep(1000 * seconds, performance.now());
+/** @returns null if the source cannot reach the rate */
+async function validRun(side: Side, options: Options): Promise<Sample | null> {
+  for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
+    const sample = await usePacketLab(side, options, (lab, source) => {
+      // conntrackd gives itself the highest priority.
+      if (!isRaftwall(side)) for (const pid of lab.pids) setRealTime(pid, 98);
+      setRealTime(source.pid, 99);
+      for (const pid of lab.cluster.firewalls.flatMap((it) => it.keepalived.pids)) prefer(pid);
+      return measure(lab, source, options);
     });
-    const loadUs = cpuUsOfAll([client.pid]) - loadStartUs;
-    for (const pid of [client.pid, lab.pids[0]!]) process.kill(pid, 'SIGKILL');
-    return { ...cpu, loadUs, elapsedMs: performance.now() - startMs };
+    if (sample['reached']! >= reachedShareMin * options.rate!) return sample;
+    console.error(
+      `  Discarded: the source reached ${figure(sample['reached']!)} queries a second.`,
+    );
+  }
+  return null;
+}
+
+async function measure(lab: Lab, source: PacketSource, options: Options): Promise<Sample> {
+  const { rate, seconds = 2 } = options;
+  const queries: PacketLoad = { kind: 'dns', perSecond: rate! };
+  const sessions: PacketLoad = { kind: 'session', perSecond: sessionsPerSecond };
+  const { value, activeUs, standbyUs } = await lab.observe('burst', async () => {
+    const loads = [queries, sessions];
+    const sent = await source.ask<'burst'>({ kind: 'burst', loads, seconds, memberDevice });
+    lab.assertNoFailover();
+    return sent;
   });
-  lab.assertNoFailover();
   await lab.failOver();
-  const answered = await dumpFlows(namespaceOf(lab.active), (it) =>
-    isReplied(it) ? queryNumber(it) : -1,
-  );
-  if (answered.size === 0) throw new Error('No query was answered.');
   await lab.finishFailover();
-  // An unreplied entry is enough for a standby to forward the flow.
-  const kernels = await Promise.all(
-    lab.standbys.map((it) => dumpFlows(namespaceOf(it), queryNumber)),
-  );
+
+  const loss = async (load: PacketLoad, whenOpen: number, whenCopied: number): Promise<Loss> =>
+    lossOf({
+      load,
+      elapsedMs: value.elapsedMs,
+      opened: await flowsOf(lab.active, load, whenOpen),
+      standbys: await Promise.all(lab.standbys.map((it) => flowsOf(it, load, whenCopied))),
+    });
+  // A standby can forward UDP with an unreplied entry, and TCP with one in SYN_RECV.
+  const udp = await loss(queries, ConntrackStatus.seenReply, 0);
+  const tcp = await loss(sessions, ConntrackStatus.assured, ConntrackStatus.seenReply);
+  if (tcp.reached === 0) throw new Error('No TCP session was established.');
+  const percentOfCore = (us: number): number => us / value.elapsedMs / 10;
   return {
-    lost: Math.max(...kernels.map((found) => answered.missingIn(found))),
-    answered: (1000 * answered.size) / elapsedMs,
-    loadUsPerFlow: loadUs / answered.size,
-    activeUsPerFlow: activeUs / answered.size,
-    standbyUsPerFlow: standbyUs / answered.size,
+    reached: udp.reached,
+    lostQueries: udp.lost,
+    lostPercent: udp.percent,
+    oldestQuery: udp.oldestMs,
+    sessionsReached: tcp.reached,
+    lostSessions: tcp.lost,
+    oldestSession: tcp.oldestMs,
+    sourceLateMs: value.lateMsMax,
+    sourceCpu: percentOfCore(value.cpuUs),
+    activeCpu: percentOfCore(activeUs),
+    standbyCpu: percentOfCore(standbyUs),
   };
 }
 
-/** At its normal priority, this process would get a core for the kill mostly when the daemons have no backlog. */
-async function withRealTimePriority<Value>(work: () => Promise<Value>): Promise<Value> {
-  execFileSync('chrt', ['--fifo', '--pid', '99', String(process.pid)]);
-  try {
-    return await work();
-  } finally {
-    execFileSync('chrt', ['--other', '--pid', '0', String(process.pid)]);
-  }
+/** The flows of a load that have these status bits. */
+function flowsOf(firewall: Firewall, { kind }: PacketLoad, bits: number): Promise<FlowSet> {
+  const matches = ({ originalL4, status }: ConntrackEntry): boolean =>
+    (originalL4 & 0xffff) === scripts[kind].port && (status & bits) === bits;
+  return dumpFlows(namespaceOf(firewall), (it) =>
+    matches(it) ? flowOf(it.originalSource[3]!, it.originalL4 >>> 16) : -1,
+  );
 }

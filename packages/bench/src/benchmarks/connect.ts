@@ -1,17 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type OpeningsReport, Traffic } from '@raftwall/lab';
+import type { OpeningsReport, Traffic } from '@raftwall/lab';
 import type { Benchmark, Options, Row, Sample, Side } from '../benchmark.ts';
 import { isRaftwall } from '../benchmark.ts';
 import { unprotectedFlows } from '../lab/flows.ts';
 import { Lab } from '../lab/lab.ts';
-import { prefer } from '../lab/launcher.ts';
+import { connectRound, openingsPerSecond, openTraffic, silenceMs } from '../lab/openings.ts';
 
-const perSecond = 3_000;
-/** Longer than `replication.syncDeadlineMs`, so that the slowest connections count too. */
-const tailMs = 300;
 const beforeCrashMs = 1_000;
-/** Long enough for three retransmissions. */
-const silenceMs = 2_000;
 
 function syncRows(round: string): Row[] {
   return [
@@ -24,9 +19,9 @@ export const connect: Benchmark = {
   name: 'connect',
   title: 'Connect time',
   method: `In the mode \`sync\`, 3,000 TCP connections a second open through SNAT, in rounds of 2 s. The first round is cold, also for client and server, and the third is warm.
-In the fourth, the disks stall and the active firewall loses power. A connection is dead if it then gets no echo. The last round passes the promoted firewall.`,
+In the fourth, the disks stall and the active firewall loses power. A connection is dead if it then gets no echo.`,
   rows: [
-    ...['warm', 'cold', 'promoted'].flatMap(syncRows),
+    ...['warm', 'cold'].flatMap(syncRows),
     {
       key: 'unprotected',
       side: 'sync',
@@ -40,7 +35,8 @@ In the fourth, the disks stall and the active firewall loses power. A connection
       isTotal: true,
     },
   ],
-  sides: ['sync', 'release', 'conntrackd', 'cache'],
+  sides: ['sync', 'conntrackd', 'cache'],
+  optionalSides: ['release'],
   settings: ['rate', 'seconds'],
   measure: (side, options) =>
     Lab.use(
@@ -71,7 +67,7 @@ export const crash: Benchmark = {
       const { established, dead } = await crashRound(
         lab,
         await openTraffic(lab),
-        options.rate ?? perSecond,
+        options.rate ?? openingsPerSecond,
       );
       return { established, dead };
     }),
@@ -80,40 +76,24 @@ export const crash: Benchmark = {
 async function measure(
   lab: Lab,
   side: Side,
-  { rate = perSecond, seconds = 2 }: Options,
+  { rate = openingsPerSecond, seconds = 2 }: Options,
 ): Promise<Sample> {
   const traffic = await openTraffic(lab);
   const sample: Sample = {};
   let unopened = 0;
   const run = async (round: string): Promise<void> => {
-    await traffic.openIdle(rate, rate * seconds);
-    await sleep(1000 * seconds + tailMs);
-    const { established, connectMs } = await traffic.probe(silenceMs);
+    const { established, connectMs } = await connectRound(traffic, rate, seconds);
     unopened += rate * seconds - established;
     sample[`${round}P50`] = connectMs.p50;
     sample[`${round}P99`] = connectMs.p99;
-    // The probe resets all connections at once. That burst is not part of the next round.
-    await sleep(500);
   };
   for (const round of isRaftwall(side) ? ['cold', 'second', 'warm'] : ['cold', 'warm'])
     await lab.observe(`connect-${round}`, () => run(round));
   if (side !== 'sync') return sample;
-  sample['unprotected'] = await unprotectedFlows(lab);
+  sample['unprotected'] = unprotectedFlows(await lab.active.raftwall.status());
   const { established, dead, connectMs } = await crashRound(lab, traffic, rate);
   const stalled = { stalledP50: connectMs.p50, stalledP99: connectMs.p99 };
-  await sleep(500);
-  await run('promoted');
   return { ...sample, ...stalled, unopened, established, dead };
-}
-
-async function openTraffic({ cluster }: Lab): Promise<Traffic> {
-  const { hostA: a, hostB: b } = cluster.topology;
-  const traffic = await Traffic.open({ a, b }, { sessions: 0 });
-  // At a lower priority than the daemons, client and server would mostly measure their own wait for a core.
-  for (const host of [a, b]) for (const pid of await host.pids()) prefer(pid);
-  // Below all of these, keepalived could miss its adverts.
-  for (const { keepalived } of cluster.firewalls) for (const pid of keepalived.pids) prefer(pid);
-  return traffic;
 }
 
 /** Cuts the power while connections open. If the lab has its own disks, they stall until then. */

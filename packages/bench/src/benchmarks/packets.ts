@@ -1,10 +1,9 @@
-import { type Firewall, plan, waitFor } from '@raftwall/lab';
+import { type Firewall, waitFor } from '@raftwall/lab';
 import { type Benchmark, isRaftwall, type Row, type Sample, type Side } from '../benchmark.ts';
-import type { LabOptions } from '../lab/lab.ts';
-import { Lab, namespaceOf } from '../lab/lab.ts';
-import { AskedProcess } from '../load/asked-process.ts';
+import { type Lab, type LabOptions, namespaceOf } from '../lab/lab.ts';
+import { usePacketLab } from '../lab/packet-lab.ts';
 import { dumpFlows } from '../load/flow-set.ts';
-import { type PacketLoad, type PacketRequest, scripts, sides } from '../load/packet-plan.ts';
+import { type PacketLoad, scripts } from '../load/packet-plan.ts';
 import { figure } from '../report/page.ts';
 
 /** @returns the number of flows */
@@ -15,27 +14,26 @@ const shortTimeWait = {
   'net.netfilter.nf_conntrack_tcp_timeout_time_wait': 1,
 };
 const rates = [500, 5_000];
-const extra = [
-  `-A FORWARD -i ${sides.clients.device} -m state --state NEW,ESTABLISHED -j ACCEPT`,
-  `-A FORWARD -i ${sides.servers.device} -m state --state ESTABLISHED -j ACCEPT`,
-  `-A POSTROUTING -t nat -o ${sides.servers.device} -j SNAT --to ${plan.virtualRight}`,
-];
 const rowsOf = (rate: number): Row[] => [
   { key: `active@${rate}`, title: `${figure(rate)} flows/s: active node, µs per flow` },
   { key: `standby@${rate}`, title: `${figure(rate)} flows/s: standby, µs per flow` },
 ];
-const shared = {
-  sides: ['raftwall', 'release', 'conntrackd', 'cache'],
-  settings: ['rate', 'seconds', 'warm-up'],
-} as const;
+const gathered = (row: Row): Row => ({
+  ...row,
+  side: 'gather',
+  title: `\`gatherMs: 10\`, ${row.title}`,
+});
+const settings = ['rate', 'seconds', 'warm-up'] as const;
 
 export const packets: Benchmark = {
-  ...shared,
   name: 'packets',
   title: 'CPU per short connection',
   method: `TCP connections of 80 ms begin at random times, and their packets pass SNAT. TIME_WAIT lasts a second.
 Each rate runs for 8 s after 6 s of warm-up, and for 2 s with conntrackd.`,
-  rows: rates.flatMap(rowsOf),
+  rows: [...rates.flatMap(rowsOf), ...rates.flatMap(rowsOf).map(gathered)],
+  sides: ['raftwall', 'release', 'gather', 'conntrackd', 'cache'],
+  showsRelease: true,
+  settings,
   measure: (side, options) =>
     withPackets(side, { ...options, cluster: { sysctls: shortTimeWait } }, async (lab, send) => {
       const { rate, seconds = isRaftwall(side) ? 8 : 2 } = options;
@@ -62,7 +60,6 @@ Each rate runs for 8 s after 6 s of warm-up, and for 2 s with conntrackd.`,
 };
 
 export const mix: Benchmark = {
-  ...shared,
   name: 'mix',
   title: 'Mixed traffic',
   method: `20,000 sessions are open. Of 500 new flows a second, 59 % are short connections, 40 % DNS queries, and 1 % sessions that stay open.
@@ -72,6 +69,9 @@ They include resyncs and the first large checkpoint. Each firewall has its own e
     ...it,
     isMean: true,
   })),
+  sides: ['raftwall', 'conntrackd', 'cache'],
+  optionalSides: ['gather', 'release'],
+  settings,
   flows: 100_000,
   measure: (side, options) =>
     withPackets(side, { ...options, needsDisks: true }, async (lab, send) => {
@@ -115,44 +115,21 @@ function withPackets<Result>(
   options: LabOptions,
   work: (lab: Lab, send: Send) => Promise<Result>,
 ): Promise<Result> {
-  return Lab.use(
-    side,
-    { ...options, cluster: { ...options.cluster, rules: { extra } }, needsVips: true },
-    async (lab) => {
-      const { active, standbys } = lab;
-      for (const { namespace } of [active, ...standbys]) {
-        await namespace.sysctl({ 'net.netfilter.nf_conntrack_checksum': 0 });
-        for (const { device, prefix } of Object.values(sides))
-          for (const command of [
-            `tuntap add ${device} mode tun`,
-            `link set ${device} up`,
-            `route add ${prefix} dev ${device}`,
-          ])
-            await namespace.exec('ip', command.split(' '));
-      }
-      const source = new AskedProcess<PacketRequest, { kind: 'run'; flows: number }>(
-        'packets-process.js',
-        [plan.virtualRight],
-        active.namespace.name,
+  return usePacketLab(side, options, async (lab, source) => {
+    const { active, standbys } = lab;
+    const send: Send = async (loads, seconds) =>
+      (await source.ask<'run'>({ kind: 'run', loads, seconds })).flows;
+    const sample = await work(lab, send);
+    lab.assertNoFailover();
+    const added = await send([{ kind: 'session', perSecond: 1_000 }], 0.1);
+    const sessions = await count(active, scripts.session.port);
+    if (sessions < added || (await active.invalidCounters()).forward > 0)
+      throw new Error('The firewall has dropped packets of the load.');
+    for (const it of side === 'cache' ? [] : standbys)
+      await waitFor(
+        `${it.id} has the sessions`,
+        async () => (await count(it, scripts.session.port)) === sessions || null,
       );
-      const send: Send = async (loads, seconds) =>
-        (await source.ask({ kind: 'run', loads, seconds })).flows;
-      try {
-        const sample = await work(lab, send);
-        lab.assertNoFailover();
-        const added = await send([{ kind: 'session', perSecond: 1_000 }], 0.1);
-        const sessions = await count(active, scripts.session.port);
-        if (sessions < added || (await active.invalidCounters()).forward > 0)
-          throw new Error('The firewall has dropped packets of the load.');
-        for (const it of side === 'cache' ? [] : standbys)
-          await waitFor(
-            `${it.id} has the sessions`,
-            async () => (await count(it, scripts.session.port)) === sessions || null,
-          );
-        return sample;
-      } finally {
-        await source.end();
-      }
-    },
-  );
+    return sample;
+  });
 }

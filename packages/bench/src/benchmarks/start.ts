@@ -11,8 +11,7 @@ export const start: Benchmark = {
   name: 'start',
   title: 'Start',
   method: `Three daemons start together, and then one standby's daemon restarts. It is up when it notifies systemd and logs "The node is up".
-One round of the [replication delay](#replication-delay) follows each start, as soon as the daemons are ready.
-The release runs in turns with this commit, on the same Node.js. The ratio is the median over these pairs.`,
+One round of the [replication delay](#replication-delay) follows each start, as soon as the daemons are ready.`,
   rows: [
     { key: 'up', title: 'restart: until the node is up, s' },
     { key: 'cpu', title: 'restart: CPU until then, s' },

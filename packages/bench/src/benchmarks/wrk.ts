@@ -44,7 +44,9 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> 
     ...value,
     activeUsPerFlow: activeUs / value.requests,
     standbyUsPerFlow: standbyUs / value.requests,
-    ...(side === 'sync' ? { unprotected: await unprotectedFlows(lab) } : {}),
+    ...(side === 'sync'
+      ? { unprotected: unprotectedFlows(await lab.active.raftwall.status()) }
+      : {}),
   };
 }
 

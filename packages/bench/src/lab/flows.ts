@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { waitFor } from '@raftwall/lab';
+import { type StatusView, waitFor } from '@raftwall/lab';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { type Lab, namespaceOf } from './lab.ts';
 
@@ -41,7 +41,6 @@ export async function fill(lab: Lab, flows: number): Promise<FlowSet> {
 }
 
 /** Flows in the mode `sync` whose reply has passed before they were safe, since startup. */
-export async function unprotectedFlows({ active }: Lab): Promise<number> {
-  const { sync } = await active.raftwall.status();
+export function unprotectedFlows({ sync }: StatusView): number {
   return Object.values(sync!.unprotected).reduce((sum, flows) => sum + flows, 0);
 }

@@ -12,8 +12,9 @@ import {
 import { isRaftwall, type Options, type Side } from '../benchmark.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
-import { cpuUsWithChildren } from '../load/process-cpu.ts';
+import { cpuUsOfChildren, cpuUsWithChildren } from '../load/process-cpu.ts';
 import { threadCpuUs, threadsText } from '../load/thread-cpu.ts';
+import { mean } from '../report/statistics.ts';
 import { startBareRelay } from './bare-relay.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { parseCache } from './conntrackd-output.ts';
@@ -26,6 +27,8 @@ export interface LabOptions extends Options {
   /** Give each raftwalld its own file system. */
   readonly needsDisks?: boolean;
   readonly cluster?: ClusterOptions;
+  /** Runs before the daemons start. */
+  readonly prepare?: (lab: Lab) => Promise<void>;
 }
 
 /** The result of some work, and the daemons' CPU during it. */
@@ -66,6 +69,7 @@ export class Lab {
   ): Promise<Value> {
     const ours: ClusterOptions = {
       replicationModes: { default: side === 'sync' ? 'sync' : 'async' },
+      capture: side === 'gather' ? { gatherMs: 10 } : {},
       environment: (directory) => launcherEnvironment(directory, options.profile !== null),
     };
     const cluster = await Cluster.create({
@@ -78,6 +82,7 @@ export class Lab {
       const lab = new Lab(cluster, side, options);
       // connect() becomes slow when half of the ports are in use.
       await cluster.topology.hostA.sysctl({ 'net.ipv4.ip_local_port_range': '10000 65000' });
+      await options.prepare?.(lab);
       await (isRaftwall(side) ? lab.#startRaftwall() : lab.#startOther());
       return work(lab).finally(() => lab.#traffic?.end());
     });
@@ -89,11 +94,21 @@ export class Lab {
     return this.#traffic;
   }
 
-  /** Of the daemons, the active one first. */
+  /** Of the daemons that have power, in the order of their firewalls. */
   get pids(): number[] {
-    return [this.active, ...this.standbys].map(
+    return this.#powered.map(
       (it) => (this.#conntrackds.get(it) ?? this.#relays.get(it) ?? it.raftwall).pid,
     );
+  }
+
+  /** The CPU that keepalived's liveness script has used so far, as the mean of the firewalls. conntrackd has no such script. */
+  get scriptUs(): number {
+    if (!isRaftwall(this.#side)) return 0;
+    return mean(this.#powered.map(({ keepalived }) => cpuUsOfChildren(keepalived.pids[0]!)));
+  }
+
+  get #powered(): Firewall[] {
+    return [this.active, ...this.standbys].filter((it) => it.powered);
   }
 
   /** Measures the daemons' CPU during `work`, and serves `--threads` and `--profile`. */
@@ -107,14 +122,14 @@ export class Lab {
     const gigabytesPerDay = (bytes * 86_400_000) / (performance.now() - startMs) / 1e9;
     const [activeUs, ...others] = pids.map((pid, at) => cpuUsWithChildren(pid) - before[at]!);
     for (const [at, pid] of this.#options.threads ? pids.entries() : []) {
-      console.error(`  ${label}, fw${at + 1}: ${threadsText(pid, threads[at]!)}`);
+      console.error(`  ${label}, ${this.#powered[at]!.id}: ${threadsText(pid, threads[at]!)}`);
     }
     await this.#toggleProfilers(label);
     return {
       value,
       gigabytesPerDay,
       activeUs: activeUs!,
-      standbyUs: others.reduce((sum, us) => sum + us) / others.length,
+      standbyUs: others.reduce((sum, us) => sum + us, 0) / others.length,
     };
   }
 
@@ -191,7 +206,7 @@ export class Lab {
       process.kill(raftwall.pid, 'SIGUSR2');
       await waitFor(`the profiler of ${id} answers`, () => !existsSync(request) || null);
     };
-    await Promise.all([this.active, ...this.standbys].map(toggle));
+    await Promise.all(this.#powered.map(toggle));
   }
 }
 

@@ -28,6 +28,11 @@ export function profileRequest(directory: string): string {
   return join(directory, 'profile-request');
 }
 
+/** Puts a running process above all that have a nice value. The highest priority is 99. */
+export function setRealTime(pid: number, priority: number): void {
+  execFileSync('chrt', ['--all-tasks', '--rr', '--pid', String(priority), String(pid)]);
+}
+
 /** Gives a running process the priority of raftwalld's data thread. */
 export function prefer(pid: number): void {
   for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), unitNice());

@@ -53,7 +53,7 @@ export function repliedFlows(namespace: string): Promise<FlowSet> {
   );
 }
 
-export function isReplied({ status }: ConntrackEntry): boolean {
+function isReplied({ status }: ConntrackEntry): boolean {
   return (status & ConntrackStatus.seenReply) !== 0;
 }
 

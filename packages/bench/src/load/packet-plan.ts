@@ -1,15 +1,36 @@
-/** Flows of one kind, which begin at random times. */
+/** Flows of one kind. */
 export interface PacketLoad {
   readonly kind: keyof typeof scripts;
   readonly perSecond: number;
 }
 
-/** `run` is answered with the number of flows, after their last packets. */
-export interface PacketRequest {
-  readonly kind: 'run';
+interface Loads {
   readonly loads: readonly PacketLoad[];
   readonly seconds: number;
 }
+
+/** Flows begin at random times. The answer follows their last packets. */
+export interface RunRequest extends Loads {
+  readonly kind: 'run';
+}
+
+/** Flows begin at even intervals, and each load numbers its own from 0. When the time is over, the members' link goes down. */
+export interface BurstRequest extends Loads {
+  readonly kind: 'burst';
+  readonly memberDevice: string;
+}
+
+export type PacketRequest = RunRequest | BurstRequest;
+
+export type PacketAnswer =
+  | { readonly kind: 'run'; readonly flows: number }
+  | {
+      readonly kind: 'burst';
+      readonly elapsedMs: number;
+      /** The longest delay of a packet behind its schedule. */
+      readonly lateMsMax: number;
+      readonly cpuUs: number;
+    };
 
 /** One packet of a flow. Without `flags` it is UDP. */
 export interface Step {
@@ -49,6 +70,24 @@ export const scripts = {
   session: { port: 22, steps: handshake },
   dns: { port: 53, steps: query },
 } as const;
+
+const [clientHosts, clientPorts, firstClientPort] = [251, 50_000, 10_000];
+
+/** The last byte of the client's address. */
+export function clientHostOf(flow: number): number {
+  return 1 + (flow % clientHosts);
+}
+
+export function clientPortOf(flow: number): number {
+  return firstClientPort + (flow % clientPorts);
+}
+
+/** The lowest number of a flow with this client, or a negative one. */
+export function flowOf(host: number, port: number): number {
+  for (let flow = port - firstClientPort; flow < clientHosts * clientPorts; flow += clientPorts)
+    if (clientHostOf(flow) === host) return flow;
+  return -1;
+}
 
 /** The start times of a Poisson process, in milliseconds. */
 export function arrivals(perSecond: number, seconds: number): number[] {

@@ -1,10 +1,21 @@
 /** Runs in a firewall's namespace, and writes both directions of each flow to its tun devices. Sockets would cost more than the daemons do. */
-import { openSync, writeSync } from 'node:fs';
-import koffi from 'koffi';
-import { arrivals, type PacketRequest, type Step, scripts, sides } from './packet-plan.ts';
+import { writeSync } from 'node:fs';
+import { attach, setDown } from './devices.ts';
+import {
+  arrivals,
+  type BurstRequest,
+  clientHostOf,
+  clientPortOf,
+  type PacketAnswer,
+  type PacketRequest,
+  type RunRequest,
+  type Step,
+  scripts,
+  sides,
+} from './packet-plan.ts';
 
-const [TUNSETIFF, IFF_TUN, IFF_NO_PI] = [0x400454ca, 0x0001, 0x1000];
-const ioctl = koffi.load('libc.so.6').func('int ioctl(int, unsigned long, void *)');
+/** A burst arrives in batches, as from a network card that coalesces its interrupts. */
+const burstTickMs = 1;
 const natAddress = wordOf(process.argv[2]!);
 const [clients, servers] = [sides.clients, sides.servers].map(({ device, prefix }) => ({
   fd: attach(device),
@@ -18,19 +29,10 @@ function wordOf(address: string): number {
   return Buffer.from(address.split(/[./]/).map(Number)).readUInt32BE();
 }
 
-function attach(device: string): number {
-  const [fd, request] = [openSync('/dev/net/tun', 'r+'), Buffer.alloc(40)];
-  request.write(device);
-  request.writeUInt16LE(IFF_TUN | IFF_NO_PI, 16);
-  if (ioctl(fd, TUNSETIFF, request) < 0)
-    throw new Error(`Cannot attach to ${device}: errno ${koffi.errno()}`);
-  return fd;
-}
-
 /** No two flows have the same client port and server, so SNAT keeps the port. Only the IP header has a checksum. */
 function send(flow: number, serverPort: number, step: Step): void {
   const { isReply, flags, sequence = 0, acknowledged = 0 } = step;
-  const [client, clientPort] = [clients!.network + 1 + (flow % 251), 10_000 + (flow % 50_000)];
+  const [client, clientPort] = [clients!.network + clientHostOf(flow), clientPortOf(flow)];
   const server = servers!.network + 1 + (flow % 4_093);
   packet.fill(0);
   packet.writeUInt32BE(0x45000000 + packet.length, 0);
@@ -52,7 +54,8 @@ function send(flow: number, serverPort: number, step: Step): void {
 }
 
 /** Timers would gather the packets into ticks of a millisecond, which hides the cost of wake-ups. */
-function run({ loads, seconds }: PacketRequest): void {
+function run({ loads, seconds }: RunRequest): PacketAnswer {
+  const before = flows;
   const cursors = loads.flatMap(({ kind, perSecond }) => {
     const [timesMs, first, { port, steps }] = [arrivals(perSecond, seconds), flows, scripts[kind]];
     flows += timesMs.length;
@@ -63,15 +66,38 @@ function run({ loads, seconds }: PacketRequest): void {
   for (const startMs = performance.now(); ; ) {
     const next = cursors.reduce((best, it) => (dueMs(it) < dueMs(best) ? it : best));
     const waitMs = startMs + dueMs(next) - performance.now();
-    if (waitMs === Infinity) return;
+    if (waitMs === Infinity) return { kind: 'run', flows: flows - before };
     if (waitMs > 0) Atomics.wait(sleeper, 0, 0, waitMs);
     send(next.first + next.at++, next.port, next.step);
   }
 }
 
+/** Ends on time, even if packets are overdue. */
+function burst({ loads, seconds, memberDevice }: BurstRequest): PacketAnswer {
+  const cursors = loads.flatMap(({ kind, perSecond }) => {
+    const { port, steps } = scripts[kind];
+    return steps.map((step) => ({ perSecond, port, step, sent: 0 }));
+  });
+  const startCpu = process.cpuUsage();
+  const startMs = performance.now();
+  const nowMs = (): number => performance.now() - startMs;
+  let lateMsMax = 0;
+  for (let dueMs = 0; nowMs() < 1_000 * seconds; dueMs += burstTickMs) {
+    const waitMs = dueMs - nowMs();
+    if (waitMs > 0) Atomics.wait(sleeper, 0, 0, waitMs);
+    for (const cursor of cursors) {
+      const last = ((dueMs - cursor.step.atMs) * cursor.perSecond) / 1_000;
+      for (; cursor.sent <= last; cursor.sent += 1) send(cursor.sent, cursor.port, cursor.step);
+    }
+    lateMsMax = Math.max(lateMsMax, nowMs() - dueMs);
+  }
+  const elapsedMs = nowMs();
+  setDown(memberDevice);
+  const { user, system } = process.cpuUsage(startCpu);
+  return { kind: 'burst', elapsedMs, lateMsMax, cpuUs: user + system };
+}
+
 process.on('message', (request: PacketRequest) => {
-  const before = flows;
-  run(request);
-  process.send!({ kind: 'run', flows: flows - before });
+  process.send!(request.kind === 'run' ? run(request) : burst(request));
 });
 process.on('disconnect', () => process.exit());

@@ -23,6 +23,11 @@ export function cpuUsWithChildren(pid: number): number {
   return cpuUsIn(stat) + cpuUsIn(stat, 16);
 }
 
+/** Only that of its child processes that have exited. */
+export function cpuUsOfChildren(pid: number): number {
+  return cpuUsIn(readFileSync(`/proc/${pid}/stat`, 'utf8'), 16);
+}
+
 /** The same of several processes together. */
 export function cpuUsOfAll(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + cpuUsOf(pid), 0);

@@ -1,6 +1,5 @@
 import type { Benchmark, Side } from '../benchmark.ts';
-import { figure, type Results } from './page.ts';
-import { median } from './statistics.ts';
+import { type Results, summary, valuesOf } from './page.ts';
 
 interface Headline {
   readonly name: string;
@@ -11,15 +10,24 @@ interface Headline {
 const headlines: readonly Headline[] = [
   { name: 'pause', key: 'pause', title: 'Pause with fast failover, ms' },
   { name: 'delay', key: 'warmP50', title: 'Replication delay at 5,000 flows/s, ms' },
-  { name: 'packets', key: 'active@5000', title: "Active node's CPU at that rate, µs per flow" },
+  { name: 'packets', key: 'active@500', title: 'CPU at 500 flows/s: active, µs per flow' },
+  { name: 'packets', key: 'standby@500', title: 'CPU at 500 flows/s: standby, µs per flow' },
+  { name: 'packets', key: 'active@5000', title: 'CPU at 5,000 flows/s: active, µs per flow' },
+  { name: 'packets', key: 'standby@5000', title: 'CPU at 5,000 flows/s: standby, µs per flow' },
+  { name: 'rate', key: 'warm', title: 'Highest rate, flows/s' },
   { name: 'wrk', key: 'perSecond', title: 'Short HTTP connections a second' },
+  { name: 'idle', key: 'totalActive', title: 'CPU at rest, mean % of a core' },
+  { name: 'idle', key: 'activeMiB', title: 'Memory at rest, MiB' },
   { name: 'large', key: 'activeMiB', title: 'Memory with a million flows, MiB' },
 ];
 
+const sides: readonly Side[] = ['raftwall', 'conntrackd', 'cache'];
+const header =
+  '| median | raftwall | conntrackd, direct | conntrackd, default |\n|---|---:|---:|---:|\n';
 const block = /(?<=<!-- figures -->\n).*?(?=<!-- \/figures -->)/s;
 
 /**
- * The project's README, with its table of figures written from the results.
+ * The project's README, with its table of figures written from the results. A row needs a figure of raftwall.
  *
  * @throws {Error} If the README lacks the table's markers.
  */
@@ -31,16 +39,12 @@ export function withHeadlines(
   if (!block.test(readme))
     throw new Error('README.md lacks the lines <!-- figures --> and <!-- /figures -->.');
   const rows = headlines.map(({ name, key, title }) => {
-    const heading = benchmarks.find((it) => it.name === name)!.title;
-    const link = `docs/benchmarks/README.md#${heading.toLowerCase().replaceAll(' ', '-')}`;
-    const cell = (side: Side): string => {
-      const values = (results[name]?.samples[side] ?? []).flatMap((it) => it[key] ?? []);
-      return values.length === 0 ? 'not measured' : figure(median(values));
-    };
-    return `| [${title}](${link}) | ${cell('raftwall')} | ${cell('conntrackd')} |\n`;
+    const benchmark = benchmarks.find((it) => it.name === name)!;
+    const row = benchmark.rows.find((it) => it.key === key)!;
+    const link = `docs/benchmarks/README.md#${benchmark.title.toLowerCase().replaceAll(' ', '-')}`;
+    const cells = sides.map((side) => summary(row, valuesOf(row, results[name]?.samples[side])));
+    if (cells[0] === '') return '';
+    return `| [${title}](${link}) | ${cells.map((it) => it || 'not measured').join(' | ')} |\n`;
   });
-  return readme.replace(
-    block,
-    () => `| median | raftwall | conntrackd |\n|---|---:|---:|\n${rows.join('')}`,
-  );
+  return readme.replace(block, () => header + rows.join(''));
 }

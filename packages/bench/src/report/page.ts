@@ -21,7 +21,8 @@ interface Column {
 
 const introduction = `- raftwall runs on three firewalls, with TLS and the priorities of its systemd unit. The mode is \`async\` unless \`sync\` is named.
 - conntrackd runs FT-FW on two, unencrypted, with real-time priority and enlarged buffers. The column "conntrackd" has
-  \`DisableExternalCache\`. With the "external cache", flows reach the standby's kernel only at a failover.
+  \`DisableExternalCache\`. With the "external cache", its default, flows reach the standby's kernel only at a failover.
+- A column with a version has that release of raftwall, on the same Node.js. The sides run in turns, and "ratio" is the median of raftwall / release over these pairs, or the ratio of the means.
 - Figures are medians unless a mean or a total is named, with raftwall's range in brackets. All firewalls and the load share one machine, so times include the wait for a core.
 
 [packages/bench](../../packages/bench/README.md) generates this page from [results.json](results.json), which has every run.
@@ -55,14 +56,15 @@ function originOf(result: Result | undefined): string {
 }
 
 /** A Markdown table, without the columns of sides that the benchmark lacks. */
-export function tableOf(benchmark: Benchmark, samples: Samples, release = 'release'): string {
+export function tableOf(benchmark: Benchmark, samples: Samples, release?: string): string {
   const { rows, sides, showsRelease } = benchmark;
   const columnOf = (side: Side, title: string): Column => ({
     title,
     cell: (row) => summary(row, valuesOf(row, samples[side])),
   });
   const others = columns.filter(([side]) => sides.includes(side)).map((it) => columnOf(...it));
-  if (showsRelease) others.push(columnOf('release', release), ratioColumn(rows, samples));
+  if (showsRelease && release !== undefined)
+    others.push(columnOf('release', release), ratioColumn(rows, samples));
   return [
     ['measurement', 'raftwall', ...others.map(({ title }) => title)],
     ['---', '---:', ...others.map(() => '---:')],
@@ -77,8 +79,9 @@ export function tableOf(benchmark: Benchmark, samples: Samples, release = 'relea
 }
 
 function ratioColumn(rows: readonly Row[], samples: Samples): Column {
-  const ratios = new Map(ratiosToRelease(samples, rows));
-  return { title: 'ratio', cell: ({ key }) => figure(ratios.get(key) ?? Number.NaN) };
+  const cell = ({ key, side }: Row): string =>
+    figure(new Map(ratiosToRelease(samples, rows, side)).get(key) ?? Number.NaN);
+  return { title: 'ratio', cell };
 }
 
 function ownCell(row: Row, samples: Samples): string {
@@ -88,11 +91,11 @@ function ownCell(row: Row, samples: Samples): string {
   return `${summary(row, values)}${least === most || row.isTotal ? '' : ` (${least} to ${most})`}`;
 }
 
-function valuesOf({ key }: Row, samples: readonly Sample[] = []): number[] {
+export function valuesOf({ key }: Row, samples: readonly Sample[] = []): number[] {
   return samples.flatMap((it) => it[key] ?? []);
 }
 
-function summary({ isTotal, isMean }: Row, values: readonly number[]): string {
+export function summary({ isTotal, isMean }: Row, values: readonly number[]): string {
   if (values.length === 0) return '';
   return figure(isTotal ? values.reduce((sum, it) => sum + it) : (isMean ? mean : median)(values));
 }

@@ -1,18 +1,18 @@
-import type { Row, Samples } from '../benchmark.ts';
+import type { Row, Samples, Side } from '../benchmark.ts';
 import { mean, median } from './statistics.ts';
 
-/** For each figure, this tree / the release: the median over the pairs, or the ratio of the means. Empty without both sides. */
+/** For each figure, a side / the release: the median over the pairs, or the ratio of the means. Empty without both sides. */
 export function ratiosToRelease(
-  { sync, raftwall = sync, release }: Samples,
+  samples: Samples,
   rows: readonly Row[] = [],
+  side: Side = 'raftwall',
 ): [string, number][] {
-  if (raftwall === undefined || release === undefined) return [];
+  const { [side]: own, release } = samples;
+  if (own === undefined || release === undefined) return [];
   return Object.keys(release[0]!).map((key) => {
-    const [ours, theirs] = [raftwall, release].map((all) => all.flatMap((it) => it[key] ?? []));
-    const isMean = rows.some((it) => it.key === key && it.isMean);
-    return [
-      key,
-      isMean ? mean(ours!) / mean(theirs!) : median(ours!.map((it, run) => it / theirs![run]!)),
-    ];
+    const [ours, theirs] = [own, release].map((all) => all.flatMap((it) => it[key] ?? []));
+    if (rows.some((it) => it.key === key && it.isMean)) return [key, mean(ours!) / mean(theirs!)];
+    // Two runs without a loss are equal, and 0 / 0 cannot be sorted.
+    return [key, median(ours!.map((it, run) => (it === theirs![run] ? 1 : it / theirs![run]!)))];
   });
 }

@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Row } from '../../src/benchmark.ts';
 import { benchmarks } from '../../src/benchmarks/all.ts';
 import { cpu } from '../../src/benchmarks/cpu.ts';
+import { packets } from '../../src/benchmarks/packets.ts';
 import { start } from '../../src/benchmarks/start.ts';
 import { withHeadlines } from '../../src/report/headline.ts';
 import { commitOf } from '../../src/report/machine.ts';
@@ -42,6 +43,13 @@ describe('a row', () => {
     expect(table).toContain('| 2 (1 to 9) | 8 | 0.5 |');
   });
 
+  it('has the ratio of its own side', () => {
+    const [raftwall, gather, release] = [8, 6, 10].map((us) => [{ 'active@500': us }]);
+    const table = tableOf(packets, { raftwall, gather, release }, '0.4.0');
+    expect(table).toContain('| 8 |  |  | 10 | 0.8 |');
+    expect(table).toMatch(/gatherMs.*\| 6 \| {2}\| {2}\| 10 \| 0.6 \|/);
+  });
+
   it('shows that it lacks its figures', () => {
     expect(lineOf({ isTotal: true }, [], [])).toBe('| x | not measured |  |  |');
   });
@@ -77,7 +85,20 @@ describe("the README's figures", () => {
   it('are up to date: npm run bench -w bench -- page', () => {
     const readme = readFileSync(join(benchmarksDirectory, '../../README.md'), 'utf8');
     expect(readme).toBe(withHeadlines(readme, benchmarks, readResults()));
-    expect(readme).not.toContain(') | not measured');
+    for (const row of ['Pause', 'Replication delay', 'CPU at 5,000', 'Short HTTP', 'Memory with'])
+      expect(readme).toContain(`| [${row}`);
+  });
+
+  it('have the cost at rest and the highest rate, for both modes of conntrackd', () => {
+    const [raftwall, conntrackd, cache] = [1, 2, 3].map((it) => [
+      { totalActive: it, activeMiB: it, warm: it },
+    ]);
+    const result = { machine: someMachine, runs: 1, samples: { raftwall, conntrackd, cache } };
+    const text = withHeadlines('<!-- figures -->\n<!-- /figures -->', benchmarks, {
+      idle: result,
+      rate: result,
+    });
+    expect(text.match(/\) \| .*/g)).toEqual(Array(3).fill(') | 1 | 2 | 3 |'));
   });
 
   it('follow a recorded run, and the other text stays', () => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Sample, Side } from '../../src/benchmark.ts';
+import type { Benchmark, Sample, Side } from '../../src/benchmark.ts';
 import { cpu } from '../../src/benchmarks/cpu.ts';
+import { down } from '../../src/benchmarks/down.ts';
 import { parseWrk } from '../../src/benchmarks/wrk.ts';
 import { arrivals } from '../../src/load/packet-plan.ts';
 import { RateSearch, type RateStep } from '../../src/load/rate-search.ts';
@@ -15,7 +16,15 @@ describe('options', () => {
     expect(parseOptions(cpu, ['--runs=3', '--record']).isRecorded).toBe(true);
   });
 
-  it.each(['--runs=0', '--rate=x', '--side=sync', '--flows=1', '--record --rate=1'])(
+  it('choose cases, and an optional side only by name', () => {
+    expect(parseOptions(down, [])).toMatchObject({ sides: ['sync'], cases: down.cases });
+    expect(parseOptions(down, ['--side=release', '--case=pair'])).toMatchObject({
+      sides: ['release'],
+      cases: ['pair'],
+    });
+  });
+
+  it.each(['--runs=0', '--rate=x', '--side=sync', '--case=pair', '--flows=1', '--record --rate=1'])(
     'refuse %s',
     (text) => {
       expect(() => parseOptions(cpu, text.split(' '))).toThrow();
@@ -31,6 +40,18 @@ it('sides take turns, unless one call returns all runs', async () => {
   };
   await runInTurns({ ...cpu, measure }, parseOptions(cpu, ['--runs=2']));
   expect(order.join(' ')).toBe('raftwall conntrackd cache relay conntrackd relay raftwall');
+});
+
+it('runs have the rate that was found, unless one is given', async () => {
+  const benchmark: Benchmark = {
+    ...cpu,
+    sides: ['cache'],
+    findRate: async () => ({ rate: 7, figures: { cache: { keptUp: 5 } } }),
+    measure: async (_, { rate }) => ({ rate: rate! }),
+  };
+  const run = (...args: string[]) => runInTurns(benchmark, parseOptions(benchmark, args));
+  expect(await run('--runs=2')).toEqual({ cache: [{ rate: 7, keptUp: 5 }, { rate: 7 }] });
+  expect(await run('--runs=1', '--rate=3')).toEqual({ cache: [{ rate: 3 }] });
 });
 
 describe('the search for the highest rate', () => {

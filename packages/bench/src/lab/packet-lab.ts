@@ -1,0 +1,47 @@
+import { type Firewall, plan } from '@raftwall/lab';
+import type { Side } from '../benchmark.ts';
+import { AskedProcess } from '../load/asked-process.ts';
+import { type PacketAnswer, type PacketRequest, sides } from '../load/packet-plan.ts';
+import { Lab, type LabOptions } from './lab.ts';
+
+export type PacketSource = AskedProcess<PacketRequest, PacketAnswer>;
+
+const extra = [
+  `-A FORWARD -i ${sides.clients.device} -m state --state NEW,ESTABLISHED -j ACCEPT`,
+  `-A FORWARD -i ${sides.servers.device} -m state --state ESTABLISHED -j ACCEPT`,
+  `-A POSTROUTING -t nat -o ${sides.servers.device} -j SNAT --to ${plan.virtualRight}`,
+];
+
+/** Starts a lab whose active firewall has a source of packets. The source is ready before the daemons start. */
+export async function usePacketLab<Value>(
+  side: Side,
+  options: LabOptions,
+  work: (lab: Lab, source: PacketSource) => Promise<Value>,
+): Promise<Value> {
+  let source: PacketSource | undefined;
+  const prepare = async ({ active, cluster }: Lab): Promise<void> => {
+    await Promise.all(cluster.firewalls.map((it) => addDevices(it, it === active)));
+    source = new AskedProcess('packets-process.js', [plan.virtualRight], active.namespace.name);
+    await source.ask({ kind: 'run', loads: [], seconds: 0 });
+  };
+  const cluster = { ...options.cluster, rules: { extra } };
+  try {
+    return await Lab.use(side, { ...options, cluster, prepare, needsVips: true }, (lab) =>
+      work(lab, source!),
+    );
+  } finally {
+    await source?.end();
+  }
+}
+
+/** A tun device without a process has no carrier, which is a failed port to the path checks. An empty bridge has one. */
+async function addDevices({ namespace }: Firewall, hasSource: boolean): Promise<void> {
+  await namespace.sysctl({ 'net.netfilter.nf_conntrack_checksum': 0 });
+  await namespace.ip(
+    Object.values(sides).flatMap(({ device, prefix }) => [
+      hasSource ? `tuntap add ${device} mode tun` : `link add ${device} type bridge`,
+      `link set ${device} up`,
+      `route add ${prefix} dev ${device}`,
+    ]),
+  );
+}
