@@ -1,5 +1,5 @@
 // What the command line and the dashboard share to show the verdict. It runs in browsers too.
-import type { Health } from '@raftwall/replicator';
+import type { FlowExplanation, Health } from '@raftwall/replicator';
 
 /** Never `ok` while sessions are not safe, although the alarm may still wait. */
 export function verdictLevel({ severity, sessionsSafe }: Health): Health['severity'] {
@@ -29,4 +29,35 @@ export function plannedText(health: Health): string | null {
 function protectionText({ sessionsSafe, trial }: Health): string {
   if (trial) return 'Sessions do not depend on raftwall in a trial.';
   return `Sessions are ${sessionsSafe ? 'protected' : 'not protected'} meanwhile.`;
+}
+
+/** The verdict on one flow. */
+export function survivalText(
+  { survives, reason, cause }: FlowExplanation,
+  isTrial: boolean,
+): string {
+  if (survives) return isTrial ? 'yes, after `raftwall trial accept`' : 'yes';
+  return `${isUncertain(reason) ? 'uncertain' : 'no'}. ${cause}`;
+}
+
+/** The firewalls that one flow passes. */
+export function pathText({
+  original,
+  reply,
+  either,
+}: NonNullable<FlowExplanation['path']>): string {
+  const via = (ids: readonly string[]): string =>
+    ids.length === 0 ? 'unknown' : `via ${ids.join(', ')}`;
+  const parts = [
+    ...(original.length + reply.length > 0
+      ? [`original ${via(original)}`, `reply ${via(reply)}`]
+      : []),
+    ...(either.length > 0 ? [`${via(either)} (direction unknown)`] : []),
+  ];
+  return parts.join('; ') || 'unknown';
+}
+
+/** Whether a flow with this reason may survive after all. */
+export function isUncertain(reason: FlowExplanation['reason']): boolean {
+  return reason === 'firewalls-differ' || reason === 'at-risk';
 }

@@ -1,7 +1,7 @@
 import { type Explanation, explainLimits, type LossReason } from '@raftwall/replicator';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
-import { checkConditions, conditions } from './flow-conditions.ts';
+import { checkConditions, searchConditions } from './flow-conditions.ts';
 import { FlowSchema, KeySchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
@@ -68,7 +68,7 @@ const ExplanationSchema = schemaOf<Explanation>()(
 
 const QuerySchema = Type.Object(
   {
-    ...conditions,
+    ...searchConditions,
     key: Type.Optional(KeySchema),
     limit: Type.Optional(
       Type.Integer({ minimum: 1, maximum: explainLimits.max, default: explainLimits.default }),

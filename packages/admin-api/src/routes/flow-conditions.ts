@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { protocolNames, stateNames } from '@raftwall/netlink/constants';
-import type { FlowQuery } from '@raftwall/replicator';
+import { compileQuery, type FlowQuery } from '@raftwall/replicator';
 import { type TInteger, type TOptional, type TString, Type } from '@sinclair/typebox';
 import { ProblemError } from '../problem.ts';
 
@@ -31,12 +31,36 @@ export const conditions = {
   ),
 };
 
+/** For the routes that only read. An older member would ignore `endpoints` in a delete, and delete every flow. */
+export const searchConditions = {
+  ...conditions,
+  endpoints: Type.Optional(
+    Type.String({
+      maxLength: 256,
+      description:
+        'Addresses, prefixes, ports or `ADDRESS:PORT` (IPv6 in brackets), separated by commas. Each must match a source or destination, before or after NAT.',
+    }),
+  ),
+};
+
 /** @throws {ProblemError} If a filter has an invalid address, prefix, protocol or state. */
 export function checkConditions(query: FlowQuery): void {
   for (const name of ['src', 'dst', 'replySrc', 'replyDst', 'natAddress'] as const) {
     checkPrefix(name, query[name]);
   }
+  for (const endpoint of query.endpoints?.split(',') ?? []) checkEndpoint(endpoint);
   checkNames(query);
+}
+
+function checkEndpoint(text: string): void {
+  try {
+    compileQuery({ endpoints: text });
+  } catch {
+    throw new ProblemError(
+      'bad-request',
+      `querystring/endpoints must be addresses, prefixes, ports or ADDRESS:PORT, not ${JSON.stringify(text)}`,
+    );
+  }
 }
 
 function checkPrefix(name: string, text: string | undefined): void {

@@ -6,7 +6,7 @@ import { inTurns } from '../load/loop-share.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
 import { consistency, settleFlows } from './consistency.ts';
-import { checkConditions, conditions } from './flow-conditions.ts';
+import { checkConditions, searchConditions } from './flow-conditions.ts';
 import { cursorText, FIRST, parseCursor } from './flow-cursor.ts';
 import {
   type ListingQuery,
@@ -68,7 +68,7 @@ const PAGE_FLOWS_MAX = 10_000;
 
 const FlowsQuerySchema = Type.Object(
   {
-    ...conditions,
+    ...searchConditions,
     origin: Type.Optional(
       Type.Union([Type.Literal('local'), Type.Literal('remote')], {
         description: 'Flows captured by this node (`local`) or by another (`remote`).',
@@ -87,7 +87,7 @@ const FlowsQuerySchema = Type.Object(
 );
 
 const CountQuerySchema = Type.Object(
-  { ...conditions, consistency },
+  { ...searchConditions, consistency },
   { additionalProperties: false },
 );
 

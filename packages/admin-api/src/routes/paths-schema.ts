@@ -5,6 +5,9 @@ const InterfaceSchema = Type.Object({
   state: Type.Union([Type.Literal('works'), Type.Literal('fails'), Type.Literal('untested')], {
     description: 'The worst result of the interface and its routes.',
   }),
+  networks: Type.Optional(Type.Array(Type.String(), { description: 'As ADDRESS/LENGTH.' })),
+  vips: Type.Optional(Type.Array(Type.String(), { description: 'The VIPs that it has now.' })),
+  up: Type.Optional(Type.Boolean({ description: 'It is up, and has a carrier.' })),
 });
 
 const FindingSchema = Type.Object({

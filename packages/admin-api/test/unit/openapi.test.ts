@@ -125,6 +125,7 @@ it('the document describes parameters, media types and bodies', async () => {
     'state',
     'zone',
     'mark',
+    'endpoints',
     'origin',
     'limit',
     'cursor',

@@ -660,3 +660,16 @@ it('GET /v1/config gives what is in force and hides what names secrets', async (
     },
   });
 });
+
+it('the filter endpoints is checked, and cannot select flows to delete', async () => {
+  const app = await appOf();
+  const statusOf = async (url: string, method = 'GET') =>
+    (await app.inject({ method, url })).statusCode;
+  for (const path of ['flows', 'flows/count', 'explain']) {
+    expect(await statusOf(`/v1/${path}?endpoints=22,[::1]:5,10.0.0.0/8`)).toBe(200);
+    for (const wrong of ['', '22,', '65536', '10.0.0.256', '10.0.0.1:', '[::1', 'host:22'])
+      expect(await statusOf(`/v1/${path}?endpoints=${wrong}`), wrong).toBe(400);
+  }
+  expect(await statusOf('/v1/flows?proto=tcp&endpoints=22', 'DELETE')).toBe(400);
+  expect(node.table).toHaveLength(2);
+});

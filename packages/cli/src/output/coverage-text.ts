@@ -1,4 +1,5 @@
 import type { Coverage, Explanation, FlowExplanation } from '@raftwall/admin-api/client';
+import { pathText, survivalText } from '@raftwall/admin-api/internal/client';
 import { flowLine } from './flow-line.ts';
 
 type FlowClass = Coverage['classes'][number];
@@ -71,22 +72,4 @@ function explanationLines(explanation: FlowExplanation, isTrial: boolean): strin
     ...untested.map((it) => `  untested:  ${it}`),
     ...(survives ? [] : [`  remedy:    ${remedy}`]),
   ];
-}
-
-function survivalText({ survives, reason, cause }: FlowExplanation, isTrial: boolean): string {
-  if (survives) return isTrial ? 'yes, after `raftwall trial accept`' : 'yes';
-  const isUncertain = reason === 'firewalls-differ' || reason === 'at-risk';
-  return `${isUncertain ? 'uncertain' : 'no'}. ${cause}`;
-}
-
-function pathText({ original, reply, either }: NonNullable<FlowExplanation['path']>): string {
-  const via = (ids: readonly string[]): string =>
-    ids.length === 0 ? 'unknown' : `via ${ids.join(', ')}`;
-  const parts = [
-    ...(original.length + reply.length > 0
-      ? [`original ${via(original)}`, `reply ${via(reply)}`]
-      : []),
-    ...(either.length > 0 ? [`${via(either)} (direction unknown)`] : []),
-  ];
-  return parts.join('; ') || 'unknown';
 }

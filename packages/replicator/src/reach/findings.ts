@@ -1,3 +1,5 @@
+import type { LocalLink } from './layout.ts';
+
 type PathState = 'works' | 'fails' | 'untested';
 
 /** A place that fails on one firewall, or that could not be tested there. */
@@ -13,10 +15,22 @@ export interface PathFinding {
   readonly message: string;
 }
 
+/** It has only a name and a state if the firewall lacks the interface. */
+interface InterfaceStatus {
+  readonly name: string;
+  readonly state: PathState;
+  /** As ADDRESS/LENGTH. */
+  readonly networks?: readonly string[];
+  /** Those that it has now. */
+  readonly vips?: readonly string[];
+  /** It is up, and has a carrier. */
+  readonly up?: boolean;
+}
+
 /** The results of one firewall's path checks. */
 export interface PathStatus {
   /** Those with a VIP or with forwarded sessions. The state includes their routes. */
-  readonly interfaces: readonly { readonly name: string; readonly state: PathState }[];
+  readonly interfaces: readonly InterfaceStatus[];
   /** The failures come first. */
   readonly findings: readonly PathFinding[];
 }
@@ -42,11 +56,19 @@ export function distinct<Finding extends PathFinding>(findings: readonly Finding
   return [...byPlace.values()];
 }
 
-export function statusOf(links: readonly string[], findings: readonly Compared[]): PathStatus {
-  const states = new Map<string, PathState>(links.map((name) => [name, 'works']));
+export function statusOf(
+  watched: readonly string[],
+  findings: readonly Compared[],
+  links: ReadonlyMap<string, LocalLink>,
+): PathStatus {
+  const states = new Map<string, PathState>(watched.map((name) => [name, 'works']));
   for (const it of findings.toReversed()) states.set(it.interface, it.state);
   return {
-    interfaces: [...states].map(([name, state]) => ({ name, state })),
+    interfaces: [...states].map(([name, state]) => {
+      const link = links.get(name);
+      if (link === undefined) return { name, state };
+      return { name, state, networks: link.networks, vips: link.vips, up: link.isUp };
+    }),
     findings: findings.slice(0, findingsMax).map(({ worksOn, ...finding }) => finding),
   };
 }
@@ -55,12 +77,12 @@ export function statusOf(links: readonly string[], findings: readonly Compared[]
 export function mergedStatus(all: readonly PathStatus[]): PathStatus | undefined {
   if (all.length <= 1) return all[0];
   const interfaces = all.flatMap((it) => it.interfaces);
-  const states = new Map<string, PathState>();
+  const worst = new Map<string, InterfaceStatus>();
   for (const state of ['works', 'untested', 'fails'] as const) {
-    for (const it of interfaces) if (it.state === state) states.set(it.name, state);
+    for (const it of interfaces) if (it.state === state) worst.set(it.name, it);
   }
   return {
-    interfaces: [...states].map(([name, state]) => ({ name, state })),
+    interfaces: [...worst.values()],
     findings: distinct(all.flatMap((it) => it.findings)).slice(0, findingsMax),
   };
 }

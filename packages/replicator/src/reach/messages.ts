@@ -89,6 +89,10 @@ function orNull(check: Check): Check {
   return (it) => it === null || check(it);
 }
 
+function optional(check: Check): Check {
+  return (it) => it === undefined || check(it);
+}
+
 function list(check: Check, min = 0, max = itemsMax): Check {
   return (it) => Array.isArray(it) && it.length >= min && it.length <= max && it.every(check);
 }
@@ -127,9 +131,16 @@ const finding = fields({
   network: orNull(network),
   message: text,
 });
+const interfaceStatus = fields({
+  name: text,
+  state: oneOf('works', 'fails', 'untested'),
+  networks: optional(identity.networks),
+  vips: optional(identity.vips),
+  up: optional(flag),
+});
 const summary = fields({
   status: fields({
-    interfaces: list(fields({ name: text, state: oneOf('works', 'fails', 'untested') })),
+    interfaces: list(interfaceStatus),
     findings: list(finding),
   }),
   plan: orNull(list(fields({ ...identity, gateways: list(address), hosts: list(address) }))),

@@ -250,7 +250,7 @@ export class Reach {
     const paths = this.#activeSide?.advance(layout, isWhole, nowMs) ?? null;
     this.#followPlan(layout);
     const doubts = this.#neighbors.advance(peers.all.size, activity.mastering, nowMs);
-    this.#conclude(nowMs);
+    this.#conclude(layout, nowMs);
     if (doubts.length > 0) peers.send(peers.all.keys(), { kind: 'doubts', doubts });
     if (paths !== null && (isWhole || paths.length > 0)) {
       peers.send(peers.all.keys(), { kind: 'paths', paths, isWhole });
@@ -321,7 +321,7 @@ export class Reach {
   }
 
   /** Turns the findings into facts for the role machine, and into a summary for the other firewalls. */
-  #conclude(nowMs: number): void {
+  #conclude(layout: Layout, nowMs: number): void {
     const peers = this.#peers.all;
     const lostRoutes = this.#activeSide?.routes.findings ?? [];
     this.#notePermanent(lostRoutes.flatMap((it) => it.network ?? []));
@@ -351,7 +351,7 @@ export class Reach {
       versusActive,
       isActiveFailing: this.statusOf(this.#active ?? '')?.findings[0]?.state === 'fails',
     });
-    this.#summary = this.#summaryOf(findings, nowMs);
+    this.#summary = this.#summaryOf(findings, layout, nowMs);
     const wantsPaths = isAwaiting && this.#awaitingSinceMs !== never;
     const isSound =
       !isPending && failures.length === 0 && this.#dependencies.activity.state !== 'STOP';
@@ -361,14 +361,14 @@ export class Reach {
     if (isHoldingUp && this.#neighbors.probedAtMs === nowMs) this.#alarm.set(nowMs + replyMs);
   }
 
-  #summaryOf(findings: readonly Compared[], nowMs: number): Summary {
+  #summaryOf(findings: readonly Compared[], layout: Layout, nowMs: number): Summary {
     const { watches } = this.#neighbors;
     const plan = this.#activeSide?.plan ?? null;
     const hearing = (plan ?? []).map(({ name }) => watches.get(name)?.hearingAsActive(nowMs) ?? 0);
     const names = [...watches.keys()];
-    const inputs = [plan, ...names, ...hearing, ...findings.map((it) => it.message)];
+    const inputs = [plan, layout, ...names, ...hearing, ...findings.map((it) => it.message)];
     return this.#memos.summary.get(inputs, () => ({
-      status: statusOf(names, findings),
+      status: statusOf(names, findings, layout.links),
       plan,
       hearing,
     }));

@@ -34,8 +34,30 @@ it.each<[FlowQuery, string]>([
   [{ natAddress: '203.0.113.2', natPort: 61_000 }, ''],
   [{ natAddress: '10.0.0.5' }, ''],
   [{ natAddress: '::/0' }, ''],
+  [{ endpoints: '203.0.113.1' }, 'plain snat both esp'],
+  [{ endpoints: '203.0.113.2' }, 'dnat both'],
+  [{ endpoints: '10.0.0.4/30' }, 'dnat both'],
+  [{ endpoints: '61000' }, 'plain snat both'],
+  [{ endpoints: '5' }, 'portOnly'],
+  [{ endpoints: '10.0.0.5:8443' }, 'dnat both'],
+  [{ endpoints: '10.0.0.5:443' }, ''],
+  [{ endpoints: '10.0.0.5,443,203.0.113.1:61000' }, 'both'],
+  [{ endpoints: '::/0' }, ''],
 ])('%j selects: %s', (query, expected) => {
   const matches = compileQuery(query);
   const found = Object.entries(flows).filter(([, flow]) => matches(flow));
   expect(found.map(([name]) => name).join(' ')).toBe(expected);
+});
+
+it.each([
+  ['2001:DB8:0::7', true],
+  ['[2001:db8::7]', true],
+  ['[2001:db8::7]:443', true],
+  ['[2001:db8::/32]:443', true],
+  ['[2001:db8::1]:443', false],
+  ['2001:db8::7:443', false],
+  ['0.0.0.0/0', false],
+])('the endpoint %s matches a flow to [2001:db8::7]:443: %s', (endpoints, expected) => {
+  const flow = flowOf({ src: '2001:db8::1', dst: '2001:db8::7', sport: 1, dport: 443 });
+  expect(compileQuery({ endpoints })(flow)).toBe(expected);
 });

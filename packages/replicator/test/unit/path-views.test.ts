@@ -19,7 +19,7 @@ function report({ node }, findings, onPath = findings) {
     check: () => undefined,
     stop: () => undefined,
     failures: findings.filter(({ state }) => state === 'fails'),
-    statusOf: (id) => (id === node.id ? statusOf([], findings) : undefined),
+    statusOf: (id) => (id === node.id ? statusOf([], findings, new Map()) : undefined),
     flowFindings: () => ({ of: () => onPath }),
   };
 }

@@ -36,6 +36,9 @@ export class ClusterOrders {
   async run(order: FlowOrder): Promise<FlowOrderResult> {
     const { options, parts, dependencies } = this.#node;
     if (!parts.flows?.forwards) throw notForwarding();
+    // An older member would ignore the filter, and change every flow.
+    if (order.query.endpoints !== undefined)
+      throw new RefusalError('unsupported', 'the filter endpoints cannot select flows to change');
     const own = await parts.flows.carryOut(order);
     const others = parts.consensus
       .status()

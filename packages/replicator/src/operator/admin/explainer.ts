@@ -144,8 +144,15 @@ export class Explainer {
     );
     return [...actives].map((active) => {
       const answer = answers.get(active);
-      if (answer !== undefined) return { ...(unpack(answer) as Matches), active };
-      throw new RefusalError('not-ready', `the active node ${active} did not answer in time`);
+      if (answer === undefined) {
+        throw new RefusalError('not-ready', `the active node ${active} did not answer in time`);
+      }
+      const matches = unpack(answer) as Matches;
+      if (query.endpoints !== undefined && !matches.knowsEndpoints) {
+        const message = `the active node ${active} runs an older release; filter by src, dst, sport or dport`;
+        throw new RefusalError('unsupported', message);
+      }
+      return { ...matches, active };
     });
   }
 }

@@ -21,6 +21,8 @@ export interface Matches {
   readonly flows: Uint8Array;
   /** For each listed flow: why it is not replicated, or null. */
   readonly reasons: readonly (LossReason | null)[];
+  /** Absent before release 0.5.0, where the filter `endpoints` is ignored. */
+  readonly knowsEndpoints?: boolean;
 }
 
 /** Those on the path of one flow; null if the firewall runs no path checks. */
@@ -95,5 +97,5 @@ export async function matchKernel(
   });
   const listed = ranks.flat().slice(0, query.limit);
   const flows = packFlows(listed.map(({ flow }) => flow));
-  return { count, flows, reasons: listed.map(({ reason }) => reason) };
+  return { count, flows, reasons: listed.map(({ reason }) => reason), knowsEndpoints: true };
 }

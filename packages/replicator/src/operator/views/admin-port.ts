@@ -49,6 +49,8 @@ export interface FlowQuery {
   readonly natAddress?: string;
   /** The port that goes with that address. */
   readonly natPort?: number;
+  /** Addresses, prefixes, ports or ADDRESS:PORT, separated by commas. Each must match an end of either tuple. Not for a `FlowOrder`. */
+  readonly endpoints?: string;
   readonly state?: string;
   readonly zone?: number;
   readonly mark?: number;

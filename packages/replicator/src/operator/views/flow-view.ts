@@ -16,6 +16,7 @@ import {
   tcpStateNames,
 } from '@raftwall/netlink/constants';
 import { formatAddress, parsePrefix, prefixContains } from '../../flows/address.ts';
+import { type Endpoint, parseEndpoint } from '../../flows/endpoint.ts';
 import type { FlowQuery, FlowView, TupleView } from './admin-port.ts';
 
 /** A flow as people and scripts read it. `node` is the node whose kernel is the truth. */
@@ -140,16 +141,33 @@ export function compileQuery(query: FlowQuery): (flow: FlowFields) => boolean {
   if (replySport !== undefined) tests.push((flow) => sportOf(flow, flow.replyL4) === replySport);
   if (replyDport !== undefined) tests.push((flow) => dportOf(flow, flow.replyL4) === replyDport);
   if (natAddress !== undefined || natPort !== undefined) tests.push(natTo(natAddress, natPort));
+  for (const text of query.endpoints?.split(',') ?? []) tests.push(atAnyEnd(parseEndpoint(text)));
   if (query.key !== undefined) tests.push((flow) => keyText(flow) === query.key);
   return (flow) => tests.every((test) => test(flow));
+}
+
+function endTest({
+  prefix,
+  port,
+}: Endpoint): (flow: FlowFields, address: Uint8Array, port: number) => boolean {
+  return (flow, address, itsPort) =>
+    (port === null || itsPort === port) &&
+    (prefix === null || (flow.family === prefix.family && prefixContains(prefix, address)));
+}
+
+function atAnyEnd(endpoint: Endpoint): (flow: FlowFields) => boolean {
+  const matches = endTest(endpoint);
+  return (flow) =>
+    matches(flow, flow.originalSource, sportOf(flow, flow.originalL4)) ||
+    matches(flow, flow.originalDestination, dportOf(flow, flow.originalL4)) ||
+    matches(flow, flow.replySource, sportOf(flow, flow.replyL4)) ||
+    matches(flow, flow.replyDestination, dportOf(flow, flow.replyL4));
 }
 
 /** Address and port must be those of one NAT, also where a flow has both SNAT and DNAT. */
 function natTo(text: string | undefined, port: number | undefined): (flow: FlowFields) => boolean {
   const prefix = text === undefined ? null : parsePrefix(text);
-  const matches = (flow: FlowFields, address: Uint8Array, itsPort: number): boolean =>
-    (port === undefined || itsPort === port) &&
-    (prefix === null || (flow.family === prefix.family && prefixContains(prefix, address)));
+  const matches = endTest({ prefix, port: port ?? null });
   return (flow) => {
     const { originalL4, replyL4, originalDestination, replyDestination } = flow;
     const snatPort = dportOf(flow, replyL4);
