@@ -15,9 +15,9 @@ const CONFIG = '/etc/raftwall/raftwall.yaml';
 const roots = sharedRoots();
 
 /** Fresh Debian machines after the step that installs the package. */
-async function installed({ script }: Step): Promise<DebianSite> {
+async function installed({ script }: Step, firewalls = FIREWALLS): Promise<DebianSite> {
   roots().download(script);
-  const site = await DebianSite.create(roots(), FIREWALLS);
+  const site = await DebianSite.create(roots(), firewalls);
   await site.take({ where: 'every', script: `${script}\ntest -z "$(command -v node nodejs)"` });
   return site;
 }
@@ -50,13 +50,14 @@ async function expectDashboard(site: DebianSite, printed: string): Promise<void>
     await page.keyboard.press('Enter');
     const holder = await site.activeHolder();
     await page.locator('#verdict[data-tone=good]', { hasText: `${holder} carries` }).waitFor();
+    await page.locator('#flows-link').click();
     await page.locator('#flow-rows tr', { hasText: 'ESTABLISHED' }).first().waitFor();
   } finally {
     await browser.close();
   }
 }
 
-it('the README leads from fresh Debians to a cluster in ten lines, and the tutorial through a power loss that every session survives', async () => {
+it('the README leads from fresh Debians to a cluster in ten lines, whose sessions survive a power loss', async () => {
   const steps = stepsOf('README.md');
   const typed = ({ where, script }: Step): number =>
     script.trim().split('\n').length * (where === 'every' ? FIREWALLS : 1);
@@ -67,15 +68,27 @@ it('the README leads from fresh Debians to a cluster in ten lines, and the tutor
   for (const step of steps) printed.push(...(await site.take(step)));
   const traffic = await openSessions(site);
   await expectDashboard(site, printed.at(-1)!);
+  await expectSurvival(site, traffic, await site.activeHolder());
+  await traffic.close();
+}, 600_000);
 
-  const lessons = stepsOf('docs/tutorial.md');
+it('the tutorial leads a fresh pair through a power loss that every session survives', async () => {
+  const [install, rules, init, joining, ...lessons] = stepsOf('docs/tutorial.md');
+  const site = await installed(install!, 2);
+  for (const step of [rules!, init!, joining!]) await site.take(step);
+  await expect
+    .poll(() => site.on('fw2').run('raftwall status'), { interval: 500, timeout: 30_000 })
+    .toContain('fw1 carries the traffic. fw2 can take over. Sessions would survive a failure now.');
+  const traffic = await openSessions(site);
   const [afterwards, back] = lessons.splice(-2) as [Step, Step];
   for (const step of lessons) await site.take(step);
   expect(await site.activeHolder()).toBe('fw1');
-  await expectSurvival(site, traffic, 'fw1');
+  await site.powerOff('fw1');
+  await traffic.assertSurvival();
   expect((await site.take(afterwards))[0]).toMatch(/ESTABLISHED/);
   await site.powerOn('fw1');
   expect((await site.take(back))[0]).toMatch(/^equal$/m);
+  expect(await site.activeHolder()).toBe('fw2');
   await traffic.close();
 }, 600_000);
 
