@@ -14,6 +14,7 @@ mount -t sysfs sysfs /guest/sys
 mount -t devtmpfs devtmpfs /guest/dev
 mount -t tmpfs tmpfs /guest/run
 ln -s /proc/self/fd /guest/dev/fd
+ln -s fd/0 /guest/dev/stdin
 # Without a syslog daemon, keepalived would write its log to the console.
 mount --bind /guest/dev/null /guest/dev/console
 # Through a pipe, so that programs do not take the console for a terminal. `b` reboots, which ends qemu.
