@@ -1,16 +1,8 @@
 import { Command } from 'commander';
-import {
-  activations,
-  changeMembers,
-  drain,
-  members,
-  transfer,
-  undrain,
-} from './commands/cluster.ts';
+import { activations, changeMembers, members, transfer, undrain } from './commands/cluster.ts';
 import { drill } from './commands/drill.ts';
 import { expectations } from './commands/expectations.ts';
 import { explain } from './commands/explain.ts';
-import { failovers } from './commands/failovers.ts';
 import { countFlows, deleteFlows, flows, limitFlows, markFlows } from './commands/flows.ts';
 import { addMemberAndWait } from './commands/joining.ts';
 import type { NatRulesOptions } from './commands/nat-rules.ts';
@@ -24,14 +16,18 @@ import { addGlobalOptions } from './global-options.ts';
 import { groupedHelp } from './help-groups.ts';
 import { addConfig } from './settings-program.ts';
 import { addSetup, keepalivedIdOption, lazy } from './setup-program.ts';
+import type { PeriodOptions } from './times.ts';
 import { VERSION } from './version.ts';
 
 const fromBugreport = lazy(() => import('./commands/bugreport.ts'));
 const fromDoctor = lazy(() => import('./commands/doctor.ts'));
+const fromDrain = lazy(() => import('./commands/drain.ts'));
 const fromImport = lazy(() => import('./commands/import.ts'));
 const fromKeepalivedConfig = lazy(() => import('./commands/keepalived-config.ts'));
 const fromNatRules = lazy(() => import('./commands/nat-rules.ts'));
 const fromPki = lazy(() => import('./commands/pki.ts'));
+const fromEvents = lazy(() => import('./commands/events.ts'));
+const fromFailovers = lazy(() => import('./commands/failovers.ts'));
 const fromReset = lazy(() => import('./commands/reset.ts'));
 const fromSnapshot = lazy(() => import('./commands/snapshot.ts'));
 const fromVerify = lazy(() => import('./commands/verify.ts'));
@@ -70,21 +66,12 @@ export function createProgram(choose: Choose): Command {
     (_options, command: Command) => choose(expectations, command),
   );
   addMembers(add, choose);
-  add('activations', 'list accepted and refused activations').action((_options, command) =>
-    choose(activations, command),
-  );
-  add('failovers', 'list the changes of the active node, with time, cause and duration').action(
-    (_options, command) => choose(failovers, command),
-  );
+  add(
+    'activations',
+    'list each attempt of a node to become the active node, and whether the cluster accepted it',
+  ).action((_options, command) => choose(activations, command));
+  addHistory(add, choose);
   addMoves(add, choose);
-  add('drain', 'move traffic and leadership off this node, for maintenance')
-    .option('--persistent', 'stay drained after a restart or a reboot')
-    .action(({ persistent }: { persistent?: true }, command: Command) =>
-      choose(drain(persistent === true), command),
-    );
-  add('undrain', 'return a drained node to service').action((_options, command: Command) =>
-    choose(undrain, command),
-  );
   add('verify', 'compare the kernels and tables of all members; exit 1 if they differ')
     .option(
       '--repair',
@@ -117,8 +104,22 @@ export function createProgram(choose: Choose): Command {
 
 /** What moves the traffic on purpose. */
 function addMoves(add: Add, choose: Choose): void {
+  add('drain', 'move the traffic off this firewall, and report whether it can be rebooted now')
+    .option('--persistent', 'stay drained after a restart or a reboot')
+    .action(({ persistent }: { persistent?: true }, command: Command) =>
+      choose(
+        fromDrain((it) => it.drain(persistent === true)),
+        command,
+      ),
+    );
+  add('undrain', 'return a drained node to service').action((_options, command: Command) =>
+    choose(undrain, command),
+  );
   add('transfer <node>', 'move leadership and the VIPs to a member')
-    .option('--group <name>', 'move only this traffic group; leadership moves with the first group')
+    .option(
+      '--group <name>',
+      'move only this traffic group; the Raft leader changes only if it is the first group',
+    )
     .action((node: string, { group }: { group?: string }, command: Command) =>
       choose(transfer(node, group ?? null), command),
     );
@@ -220,7 +221,7 @@ function addHost(add: Add, choose: Choose): void {
     );
   add(
     'doctor',
-    'check the kernel, ruleset, keepalived and configuration, and compare the members; run it as root',
+    'check the kernel, ruleset, keepalived, configuration and services at boot, and compare the members; run it as root',
   )
     .option('--config <file>', "raftwalld's configuration", CONFIG_DEFAULT)
     .option('--keepalived <file>', "keepalived's configuration", KEEPALIVED_DEFAULT)
@@ -288,7 +289,7 @@ function addBugreport(add: Add, choose: Choose): void {
 function addNatRules(add: Add, choose: Choose): void {
   add(
     'nat-rules <interface> [addresses...]',
-    'give each firewall its own NAT ports, and print the SNAT rules for an outgoing interface; takes one address or FIRST-LAST for each family',
+    'print SNAT rules for an outgoing interface that give each firewall its own NAT ports; give one NAT address, or a range FIRST-LAST, for each IP version',
   )
     .requiredOption(
       '--source <prefix>',
@@ -297,10 +298,13 @@ function addNatRules(add: Add, choose: Choose): void {
     )
     .option('--masquerade', "use the interface's address, instead of given ones")
     .option('--format <format>', 'nft, a file for nft -f, or iptables, a shell script', 'nft')
-    .option('--node <id>', 'print the rules of this firewall (default: the one that is asked)')
+    .option(
+      '--node <id>',
+      'print the rules of this firewall (default: the firewall whose daemon answers)',
+    )
     .option(
       '--ranges <count>',
-      'divide the ports again, into this many ranges (default: keep the loaded ranges, and give out eighths)',
+      'divide all ports into this many ranges (default: each firewall keeps its range, and a new one gets an eighth of the ports)',
     )
     .action((name: string, addresses: string[], options: NatRulesOptions, command: Command) =>
       choose(
@@ -356,7 +360,7 @@ function addMembers(add: Add, choose: Choose): void {
   );
   below(
     'add <node> <address>',
-    'add a learner at HOST:PORT; run it on the leader, or in mode follow on any firewall',
+    'add the node at HOST:PORT as a learner, a member without a vote; run it on the leader, or on any firewall if vrrp.mode is follow',
   )
     .option('--wait <seconds>', 'show progress until the member has caught up; exit 4 on timeout')
     .action((id: string, address: string, { wait }: { wait?: string }, command: Command) =>
@@ -367,12 +371,15 @@ function addMembers(add: Add, choose: Choose): void {
         command,
       ),
     );
-  below('promote <node>', 'promote a learner that has caught up to voter').action(
+  below('promote <node>', 'give a learner a vote, once it has caught up').action(
     (id: string, _options, command: Command) =>
       choose(changeMembers({ kind: 'promote', id }), command),
   );
   below('remove <node>', 'remove a member; it can rejoin only after `raftwall reset`')
-    .option('--force', 'declare the other member of a pair lost permanently; never run it on both')
+    .option(
+      '--force',
+      'in a pair, remove the other member without a quorum, because it will never return; never run it on both',
+    )
     .action((id: string, { force }: { force?: true }, command: Command) =>
       choose(changeMembers({ kind: 'remove', id, ...(force && { force }) }), command),
     );
@@ -391,10 +398,13 @@ function addFlows(add: Add, choose: Choose): void {
       if (!command.opts()['count'] || below.name() === 'list') return;
       throw new UsageError(`--count cannot be used with flows ${below.name()}`);
     });
-  addGlobalOptions(listing.command('list').allowExcessArguments(false))
+  const below = (synopsis: string): Command =>
+    addGlobalOptions(listing.command(synopsis).allowExcessArguments(false));
+  // `flows` parses the filters. The commands below it repeat them for their help and completion.
+  addFilters(below('list'))
     .description('the same as `flows`')
     .action((_options, command: Command) => chooseListing(command.optsWithGlobals(), command));
-  addGlobalOptions(listing.command('delete').allowExcessArguments(false))
+  addFilters(below('delete'), ['limit'])
     .description(
       'delete the flows that match the filters of `flows`, replicated or not; run it on a firewall that forwards',
     )
@@ -402,12 +412,12 @@ function addFlows(add: Add, choose: Choose): void {
     .action(({ all }: { all?: true }, command: Command) =>
       choose(deleteFlows(onlyFilters(command.optsWithGlobals()), all === true), command),
     );
-  addGlobalOptions(listing.command('limit <count>').allowExcessArguments(false))
+  below('limit <count>')
     .description('set the maximum number of replicated flows, on all members')
     .action((count: string, _options, command: Command) =>
       choose(limitFlows(count, onlyFilters(command.optsWithGlobals())), command),
     );
-  addGlobalOptions(listing.command('watch').allowExcessArguments(false))
+  addFilters(below('watch'), ['key', 'limit'])
     .description('print events of the flows that match the filters of `flows`, like conntrack -E')
     .action((_options, command: Command) =>
       choose(
@@ -415,7 +425,7 @@ function addFlows(add: Add, choose: Choose): void {
         command,
       ),
     );
-  addGlobalOptions(listing.command('mark <mark>').allowExcessArguments(false))
+  addFilters(below('mark <mark>'), ['limit'])
     .description(
       'set the mark of the flows that match the filters of `flows`, replicated or not; run it on a firewall that forwards',
     )
@@ -433,8 +443,30 @@ function addFlows(add: Add, choose: Choose): void {
   );
 }
 
-function addFilters(command: Command): Command {
-  for (const [flags, description] of Object.values(FLOW_FILTERS))
-    command.option(flags, description, onlyOnce);
+function addFilters(command: Command, except: readonly string[] = []): Command {
+  for (const [name, [flags, description]] of Object.entries(FLOW_FILTERS)) {
+    if (!except.includes(name)) command.option(flags, description, onlyOnce);
+  }
   return command;
+}
+
+function addHistory(add: (synopsis: string, description: string) => Command, choose: Choose): void {
+  const since = 'from a duration ago (1h, 2d), a date (2027-01-31) or a local time (03:12)';
+  add('events', 'show what has happened on all reachable members, oldest first')
+    .option('--since <time>', since)
+    .option('--until <time>', 'up to this time')
+    .action((options: PeriodOptions, command: Command) =>
+      choose(
+        fromEvents((it) => it.events(options)),
+        command,
+      ),
+    );
+  add('failovers', 'list the changes of the active node, with time, outage and cause')
+    .option('--since <time>', since)
+    .action((options: PeriodOptions, command: Command) =>
+      choose(
+        fromFailovers((it) => it.failovers(options)),
+        command,
+      ),
+    );
 }

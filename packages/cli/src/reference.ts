@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander';
 import { createProgram } from './program.ts';
-import { commandsBelow } from './program-tree.ts';
+import { commandsBelow, ownOptions } from './program-tree.ts';
 import { createVerbProgram } from './verb-program.ts';
 
 const HEAD = `# Command line of raftwall
@@ -32,12 +32,28 @@ numbers), and \`zone\` in a direction that has its own. GRE keys are shown as po
 To find the client behind a public port: \`raftwall flows -p tcp --nat-address 203.0.113.1 --nat-port 61000\`.
 `;
 
+const DRAIN = `## Output of \`drain\`
+
+The last line says whether the firewall can be rebooted now. The lines above it give the reasons:
+
+| line | meaning |
+|---|---|
+| \`ok\` | A check has passed. |
+| \`note\` | This is an expected effect of the reboot. |
+| \`check\` | raftwall cannot decide this point. Check it yourself before the reboot. |
+| \`stop\` | Do not reboot. Fix this, and run \`drain\` again. |
+
+The exit code is 0 once the node is drained, whatever the answer is. Scripts read \`reboot.safe\` from \`--json\`.
+It is false if there is a \`stop\`, null if there is a \`check\`, and otherwise true.
+\`drain\` waits up to 6 s for the last packets to leave the firewall. It does not check that the running rules, addresses and sysctls are saved in files.
+`;
+
 /** @returns The reference page of the command line, as Markdown. */
 export function cliReference(): string {
   const program = createProgram(() => {});
   const globals = program.options.filter((option) => option.long !== '--version');
   const globalFlags = new Set(globals.map((option) => option.long));
-  const commands = commandsBelow(program).map((command) => commandText(command, globalFlags));
+  const commands = commandsBelow(program).map(commandText);
   return [
     HEAD,
     '## Options of every command\n',
@@ -46,14 +62,15 @@ export function cliReference(): string {
     '## Commands\n',
     ...commands,
     FLOWS,
+    DRAIN,
     "## conntrackd's options\n",
     'These are for existing runbooks and notify scripts. If several are given, the last one applies. Every failure exits 1.\n',
     optionTable(createVerbProgram().options.filter((option) => !globalFlags.has(option.long))),
   ].join('\n');
 }
 
-function commandText(command: Command, globals: ReadonlySet<string | undefined>): string {
-  const own = command.options.filter((option) => !globals.has(option.long));
+function commandText(command: Command): string {
+  const own = ownOptions(command);
   const names = command.registeredArguments.map((argument) =>
     argument.required ? ` <${argument.name()}>` : ` [${argument.name()}]`,
   );

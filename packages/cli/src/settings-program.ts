@@ -4,7 +4,10 @@ import type { ChangeOptions } from './commands/settings.ts';
 import { type Add, below, type Choose, lazy } from './setup-program.ts';
 
 const fromSettings = lazy(() => import('./commands/settings.ts'));
-const yesOption = ['--yes', 'do not ask before a change that replicates or steers less'] as const;
+const yesOption = [
+  '--yes',
+  'do not ask for confirmation if the change reduces replication or steering',
+] as const;
 
 /** `config`, and below it the cluster settings. */
 export function addConfig(add: Add, choose: Choose): void {
@@ -41,7 +44,7 @@ export function addConfig(add: Add, choose: Choose): void {
   below(
     parent,
     'rollback [revision]',
-    'return to a revision (default: the one before the newest); 0 returns to the files',
+    'return to an earlier revision of the cluster settings (default: the previous one); with 0, each member uses its own raftwall.yaml again',
   )
     .option('--dry-run', 'show the changes, and make none')
     .option(...yesOption)

@@ -35,14 +35,17 @@ export function addSetup(add: Add, choose: Choose): void {
     .requiredOption('--name <name>', 'name of the cluster')
     .option(
       '--vip <address>',
-      'generate keepalived.conf with this VIP, if there is none; repeat it for each VIP',
+      'if keepalived.conf does not exist, generate it with this VIP; repeat it for each VIP',
       repeatable,
     )
     .option(
       '--fast-failover',
       'with --vip: send VRRP adverts every 20 ms, for a failover within 100 ms',
     )
-    .option('--trial', 'only watch, beside conntrackd: write no flow, rule or keepalived line');
+    .option(
+      '--trial',
+      'start a trial beside conntrackd: raftwall only watches, and changes no flow, rule or line of keepalived.conf',
+    );
   withNodeOptions(init).action((options: InitOptions, command: Command) =>
     choose(
       fromSetup((it) => it.init(options)),
@@ -85,7 +88,7 @@ export function addSetup(add: Add, choose: Choose): void {
 }
 
 function addTrial(add: Add, choose: Choose): void {
-  const trial = add('trial', 'judge, accept or abort a trial beside conntrackd');
+  const trial = add('trial', 'report on, accept or abort a trial beside conntrackd');
   const run =
     (load: () => Promise<(options: CommonOptions) => Run>) =>
     (options: CommonOptions, command: Command): void =>
@@ -96,20 +99,24 @@ function addTrial(add: Add, choose: Choose): void {
   below(
     trial,
     'report',
-    'show which sessions would survive, what differs, the cost, and what going live changes',
+    'show which sessions would survive, how the firewalls differ, the resources that raftwalld uses, and what `trial accept` would change',
   )
     .option('--keepalived <file>', 'the file to read (default: /etc/keepalived/keepalived.conf)')
     .option(...keepalivedIdOption)
-    .option('--root <directory>', 'as given to init or join')
+    .option('--root <directory>', 'the directory that was given to init or join as --root')
     .action(run(async () => (await import('./trial/report.ts')).report));
   withCommonOptions(
-    below(trial, 'accept', 'go live on this firewall; run it on the BACKUP first'),
+    below(
+      trial,
+      'accept',
+      'end the trial on this firewall, and let raftwall replace conntrackd; run it on the BACKUP first',
+    ),
   ).action(run(async () => (await import('./trial/accept.ts')).accept));
   withCommonOptions(
     below(
       trial,
       'abort',
-      'go back to conntrackd on this machine; after accept, run it on the MASTER first',
+      'go back to conntrackd on this machine; if the trial was already accepted, run it on the MASTER first',
     ),
   ).action(run(async () => (await import('./trial/abort.ts')).abort));
 }
@@ -198,7 +205,7 @@ function withNodeOptions(command: Command): Command {
       )
       .option(
         '--backup-address <ip[:port]>',
-        'its address on a spare link, such as the inside network; up to three times',
+        'its address on a spare link, such as the inside network; repeat it for up to three links',
         repeatable,
       )
       .option(

@@ -63,16 +63,6 @@ async function knownActivations({
   }
 }
 
-/** `drain`: returns when another node carries the traffic. */
-export function drain(persistent: boolean): Run {
-  return async ({ client, terminal, json }) => {
-    await client.drain({ persistent });
-    const text = `drained: this node takes no traffic until \`raftwall undrain\`${persistent ? ', also after a reboot' : ' or a restart'}\n`;
-    await terminal.out(json ? jsonText({ drained: true }) : text);
-    return EXIT.done;
-  };
-}
-
 /** `undrain`. */
 export const undrain: Run = async ({ client, terminal, json }) => {
   await client.undrain();

@@ -1,7 +1,7 @@
 import { Command, type Option } from 'commander';
 import { addGlobalOptions } from '../global-options.ts';
 import { createProgram } from '../program.ts';
-import { commandsBelow } from '../program-tree.ts';
+import { commandsBelow, ownOptions } from '../program-tree.ts';
 import { createVerbProgram } from '../verb-program.ts';
 import { ManPage } from './roff.ts';
 
@@ -11,7 +11,10 @@ const SECTION = 8;
 const EXIT_CODES = {
   raftwall: [
     ['0', 'done; verify: equal; doctor: no error'],
-    ['1', 'refused or failed; verify: not equal; any failure of a conntrackd option'],
+    [
+      '1',
+      'refused or failed; verify: not equal; doctor: an error was found; any failure of a conntrackd option',
+    ],
     ['2', 'usage error'],
     ['3', 'the daemon cannot be reached'],
     ['4', 'status --wait-ready, members add --wait: timeout'],
@@ -21,7 +24,10 @@ const EXIT_CODES = {
     ['64', 'usage error'],
     ['70', 'any other failure; see the log'],
     ['74', 'the storage failed; a restart on the same disk does not help'],
-    ['75', 'the checkpoint was damaged while raftwalld ran; a restart rebuilds it'],
+    [
+      '75',
+      'the copy of the flow table on disk was damaged while raftwalld ran; a restart rebuilds it',
+    ],
     ['78', 'invalid configuration; each error is printed on one line'],
   ],
 } as const;
@@ -29,7 +35,7 @@ const EXIT_CODES = {
 const FILES = [
   ['/etc/raftwall/raftwall.yaml', 'configuration of the daemon'],
   ['/run/raftwall/raftwall.sock', "the daemon's API socket"],
-  ['/var/lib/raftwall', "the daemon's log, vote, snapshots and checkpoint"],
+  ['/var/lib/raftwall', "the daemon's data, such as the Raft log and the stored flows"],
 ] as const;
 
 /**
@@ -53,7 +59,7 @@ function commandLinePage(): string {
   page.section('Commands');
   for (const command of commandsBelow(program)) {
     page.subsection(synopsis(command)).paragraph(sentence(command.description()));
-    addOptions(page, command.options.filter(isOwn));
+    addOptions(page, ownOptions(command));
   }
   page
     .section("conntrackd's options")
@@ -87,7 +93,7 @@ function daemonPage(program: Command): string {
     .entry('SIGTERM, SIGINT', 'hand the traffic over, then exit; a second SIGINT exits at once')
     .entry(
       'SIGHUP',
-      'reload the log level, the replication filter, the tokens and the certificates, and log which changed keys need a restart; a file with an error changes nothing',
+      'reload the configuration. This applies log.level, capture.filter, sets, comparison.ignore, backupAddresses, the tokens and the certificates. The log names the other changed keys, which need a restart. A file with an error changes nothing.',
     );
   addExitCodes(page, 'raftwalld');
   addFiles(page);

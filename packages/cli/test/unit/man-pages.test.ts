@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { createDaemonProgram } from '@raftwall/daemon';
+import { configReference } from '@raftwall/daemon/config';
 import { describe, expect, it } from 'vitest';
 import { manPages } from '../../src/man/pages.ts';
 import { ManPage } from '../../src/man/roff.ts';
@@ -49,4 +50,9 @@ it('what looks like a macro or an escape is text', () => {
   const page = new ManPage('x', 8).section('A "b"').paragraph(".TH 'is' a\\fB-c");
   expect(shown(page.toString())).toMatch(/^A "B"\n +\.TH 'is' a\\fB-c$/m);
   expect(shown(new ManPage('x', 8).paragraph("'tis").toString())).toContain("'tis");
+});
+
+it('SIGHUP applies the same keys in raftwalld.8 as in the reference', () => {
+  const [, list = ''] = /\(SIGHUP\) applies (.*), the tokens/.exec(configReference()) ?? [];
+  expect(shown(all['raftwalld.8']!)).toContain(`applies ${list.replaceAll('`', '')}, the tokens`);
 });

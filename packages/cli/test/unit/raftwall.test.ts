@@ -17,6 +17,7 @@ import {
 } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { bySize } from '../../../raft-ts/test/size.ts';
 import { flowLine } from '../../src/output/flow-line.ts';
+import { drainedStatus } from '../support/drained-status.ts';
 import { runMain } from '../support/run-main.ts';
 
 // Processes and schema compilers start slowly on a busy machine.
@@ -303,10 +304,21 @@ not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ra
     expect(node.repairs).toBe(1);
   });
 
+  it('drain exits 0 also if it forbids a reboot', async () => {
+    const { vrrp } = drainedStatus();
+    node.current = drainedStatus({ vrrp: { ...vrrp!, mode: 'strict' } });
+    const { code, stdout } = await raftwall('drain', '--json');
+    expect([code, JSON.parse(stdout)]).toMatchObject([
+      0,
+      { drained: true, reboot: { safe: false } },
+    ]);
+  });
+
   it('drain and undrain say what they mean', async () => {
+    node.current = drainedStatus();
     expect(await raftwall('drain')).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('until `raftwall undrain`'),
+      stdout: expect.stringMatching(/^drained: .*until `raftwall undrain`.*\nok +fw2 carries/),
     });
     expect(node.drained).toBe(true);
     expect(await raftwall('undrain', '--json')).toMatchObject({

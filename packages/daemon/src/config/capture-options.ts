@@ -153,7 +153,7 @@ const filterFields = {
     [],
   ),
   addresses: defaulted(
-    'Replicate only flows with an address, in either tuple, in one of these prefixes. Empty means all.',
+    'Replicate only flows that have an address in one of these prefixes, before or after NAT. Empty means all.',
     list(ipPrefix, { min: 0, max: 1024 }),
     [],
   ),
@@ -183,7 +183,7 @@ export const captureFields = {
   ),
   filter: defaulted('The replication filter.', mapping(filterFields), {}),
   destroyHoldMs: defaulted(
-    'How long to defer a delete that the loss of a VIP may have caused. At least three VRRP advert intervals are used.',
+    'The kernel deletes masqueraded flows when their VIP leaves. raftwalld waits this long before it replicates a delete that may have this cause, so that the next MASTER keeps the flow. It waits at least three VRRP advert intervals.',
     integer(0, 60_000, 'milliseconds'),
     1000,
   ),

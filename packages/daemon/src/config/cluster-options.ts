@@ -62,11 +62,11 @@ const timingName = oneOf(['default', 'fast', 'slow']);
 const memberFields = {
   id: required('Id of the member. It cannot be changed later.', identifier),
   address: required(
-    'Peer address of the member. The default port is 7650. A link-local address needs a zone.',
+    'The address at which the other members reach this one. The default port is 7650. A link-local address needs its interface, such as `%eth2`.',
     endpoint(7650),
   ),
   backupAddresses: defaulted(
-    'Its addresses on [spare links](../operations/members.md#spare-links), in the order of preference. A reload applies them, and each member sends its own to the others.',
+    'Its addresses on [spare links](../operations/members.md#spare-links), in the order of preference. A reload applies them. Each member sends its own backup addresses to the other members.',
     list(endpoint(7650), { min: 0, max: 3 }),
     [],
   ),
@@ -76,7 +76,7 @@ const memberFields = {
 export const clusterFields = {
   name: required('Name of the cluster. Members refuse peers with another name.', identifier),
   members: required(
-    'The initial voters. Make later changes with `raftwall members`. A joining node lists at least one reachable member.',
+    'The voting members at the first start of the cluster. Make later changes with `raftwall members`. A joining node lists at least one reachable member.',
     list(mapping(memberFields), { min: 1, max: 64 }),
   ),
   timing: defaulted(

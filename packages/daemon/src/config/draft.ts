@@ -19,11 +19,11 @@ export const configFields = {
   peers: required('Links between the members: `insecure: true` or `tls`.', mapping(peersFields)),
   api: defaulted('The admin API.', mapping(apiFields), {}),
   vrrp: optional(
-    'keepalived; without this section the Raft leader is the active node.',
+    'The connection to keepalived. Without this section, the Raft leader is the active node.',
     mapping(vrrpFields),
   ),
   routing: optional(
-    'BIRD or FRR; with this section raftwalld signals its state to a [routing daemon](../operations/routed-clusters.md#routing-daemons).',
+    'For BIRD or FRR. With this section, raftwalld signals its state to a [routing daemon](../operations/routed-clusters.md#routing-daemons).',
     mapping(routingFields),
   ),
   failover: optional(
@@ -31,7 +31,7 @@ export const configFields = {
     mapping(failoverFields),
   ),
   steering: optional(
-    'Active-active; with this section the firewalls [steer](../operations/routed-clusters.md#steering) both directions of a flow to one of them.',
+    'For active-active clusters. With this section, the firewalls [steer](../operations/routed-clusters.md#steering) both directions of a flow to one of them.',
     mapping(steeringFields),
   ),
   capture: defaulted('Which flows are replicated, and when.', mapping(captureFields), {}),

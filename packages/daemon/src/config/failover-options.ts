@@ -34,11 +34,11 @@ const command: Reader<readonly string[]> = {
 /** Keys of `failover`. */
 export const failoverFields = {
   hook: optional(
-    'Runs without a shell, with `take` or `release` as its last argument, when this firewall should take or give up the traffic.',
+    'A program that raftwalld runs when this firewall should take or give up the traffic. Its last argument is `take` or `release`. No shell is used.',
     command,
   ),
   timeoutMs: defaulted(
-    'After this time the hook is killed, and has failed.',
+    'After this time the hook is killed, and the call counts as failed.',
     integer(100, 60_000, 'milliseconds'),
     10_000,
   ),

@@ -22,11 +22,11 @@ export const kernelFields = {
     true,
   ),
   maxEntries: optional(
-    'Maximum number of conntrack entries that this node fills its kernel to. nf_conntrack_max always applies too.',
+    'A limit on the size of the conntrack table, for the replicated flows that raftwalld writes to it. If nf_conntrack_max is smaller, that is the limit.',
     integer(1, 0x7fff_ffff, 'entries'),
   ),
   eventBufferBytes: defaulted(
-    'Receive buffer for kernel events. An event takes about 1280 bytes. An overrun causes a resync.',
+    'Receive buffer for kernel events. An event takes about 1280 bytes. If the buffer overflows, raftwalld reads the whole conntrack table to find the changes that it missed.',
     integer(65_536, 0x4000_0000, 'bytes'),
     64 * 1024 * 1024,
   ),
@@ -36,7 +36,7 @@ export const kernelFields = {
     'liberal',
   ),
   restoreWithinSeconds: defaulted(
-    'The longest outage of all firewalls after which a booting firewall restores the flows from its disk. 0 turns that off.',
+    'After all firewalls were down, a booting firewall restores the flows from its disk, unless the outage was longer than this. 0 turns the restore off.',
     integer(0, 2_592_000, 'seconds'),
     900,
   ),

@@ -59,7 +59,7 @@ const raftLogFields = {
     64 * 1024 * 1024,
   ),
   trailingEntries: defaulted(
-    'Entries kept after compaction, so that a slightly lagging member needs no snapshot.',
+    'How many entries stay when old ones are removed from the Raft log. A member that lags by more needs a copy of the whole table.',
     integer(0, 10_000_000),
     1_024,
   ),
@@ -74,14 +74,22 @@ export const nodeFields = {
     absolutePath(3900),
     '/var/lib/raftwall',
   ),
-  witness: defaulted('Votes and keeps the log, but never touches a kernel.', flag, false),
-  join: defaulted('Joins a running cluster as a learner.', flag, false),
+  witness: defaulted(
+    'Makes this node a witness: it votes and stores the Raft log, but carries no traffic and does not use conntrack.',
+    flag,
+    false,
+  ),
+  join: defaulted(
+    'Makes this node join a running cluster. It starts as a learner, which is a member without a vote.',
+    flag,
+    false,
+  ),
   listen: optional(
-    "Listen address for peers. Default: this node's address in `cluster.members`; for a joining node that is not listed, all addresses at the first member's port. An address without a port uses that default port.",
+    "Listen address for peers. Default: this node's address in `cluster.members`. A joining node that is not listed there listens on all addresses, at the first member's port. An address without a port uses that default port.",
     endpoint(null),
   ),
   blockConntrackdPorts: optional(
-    "Ports of conntrackd's sync link. While it runs, raftwalld drops TCP and UDP to them with `nft`: a conntrackd pair beside raftwall breaks sessions. Ignored with `kernel.apply: false`.",
+    "Ports of conntrackd's sync link. While raftwalld runs, it drops TCP and UDP packets to these ports, because sessions break if conntrackd replicates too. It needs `nft`. Ignored with `kernel.apply: false`.",
     list(integer(1, 65_535), { min: 0, max: 64 }),
   ),
   raftLog: defaulted('Storage of the Raft log.', mapping(raftLogFields), {}),
@@ -95,7 +103,7 @@ const tlsFields = {
   cert: required('Certificate (PEM) of this node.', absolutePath()),
   key: required('Private key (PEM) of the certificate.', absolutePath()),
   caKey: optional(
-    'Private key (PEM) of the CA. With it the node renews `cert` and `ca`, creates tokens, and as leader promotes learners that have caught up.',
+    'Private key (PEM) of the CA. With this key, the node renews `cert` and `ca` by itself, and can create join tokens. While it is the leader, it also makes new members voters once they have caught up.',
     absolutePath(),
   ),
 };

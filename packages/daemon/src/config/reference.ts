@@ -20,8 +20,8 @@ It also checks the files and paths that the configuration names, and warns of a 
 | lists | also one value, or values with commas and no brackets |
 | IPv4 addresses | four decimal numbers without leading zeros |
 
-The file is UTF-8 or UTF-16 with any line ends, and has at most ${FILE_BYTES_MAX} bytes. Its aliases may expand to ${ALIAS_VALUES_MAX} values.
-No key accepts \`FILL-IN\`, the placeholder of \`raftwall import\`.
+The file is UTF-8 or UTF-16 with any line ends, and has at most ${FILE_BYTES_MAX} bytes. Its YAML aliases may expand to ${ALIAS_VALUES_MAX} values.
+\`raftwall import\` writes \`FILL-IN\` where it lacks a value. The file is invalid until you have replaced each one.
 
 \`systemctl reload raftwalld\` (SIGHUP) applies \`log.level\`, \`capture.filter\`, \`sets\`, \`comparison.ignore\`, \`backupAddresses\`, the tokens and the
 certificates. It logs which other changed keys need a restart. A file with an error changes nothing.

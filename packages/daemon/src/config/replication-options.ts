@@ -86,12 +86,12 @@ export const replicationFields = {
     [],
   ),
   syncDeadlineMs: defaulted(
-    'A held reply is released after this time, in mode `sync` whether it is replicated or not.',
+    'How long the mode `sync`, or `asymmetric`, may hold the first reply of a flow. In the mode `sync`, the reply then passes even if the flow is not replicated yet.',
     integer(1, 10_000, 'milliseconds'),
     200,
   ),
   asymmetric: defaulted(
-    'The two directions of a flow may pass different firewalls. A first reply is then held until this firewall has its flow: at most for `syncDeadlineMs`, or a second if the release would drop it. A reused TCP port can take four times as long.',
+    'Set it if the two directions of a flow may pass different firewalls. A firewall then holds an unknown reply while it fetches the flow from the others. It waits at most `syncDeadlineMs`, or a second for TCP and ping. If a client reuses a TCP port, the wait can be four times as long.',
     flag,
     false,
   ),

@@ -20,7 +20,7 @@ const router: Reader<string> = {
 /** Keys of `routing`. */
 export const routingFields = {
   routers: defaulted(
-    'The loopback address that the routers of each side announce. This firewall attracts traffic only while its kernel has a host route to every one.',
+    'One address for each side of the firewall: the loopback address that the routers on that side announce. While this firewall lacks a host route to one of these addresses, it makes the routers prefer the other firewalls.',
     list(router, { min: 0, max: 16 }),
     [],
   ),

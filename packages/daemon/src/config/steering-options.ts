@@ -24,7 +24,7 @@ export const steeringFields = {
     list(interfaceName, { min: 1, max: 8 }),
   ),
   inside: required(
-    'All other interfaces that forward, in the same order on all firewalls. The first that works carries the control frames.',
+    'All other interfaces that forward, in the same order on all firewalls. The firewalls exchange their steering messages on the first of these that works.',
     list(interfaceName, { min: 1, max: 32 }),
   ),
 };

@@ -56,12 +56,12 @@ const instanceFields = {
 
 const selectFields = {
   zones: defaulted(
-    'Conntrack zones. A flow must be in one of them, and have one of the prefixes if there are any.',
+    'Conntrack zones. The group selects only flows in these zones. If `prefixes` is set too, a flow must match both.',
     list(integer(0, 65_535), { min: 0, max: 65_536 }),
     [],
   ),
   prefixes: defaulted(
-    'A flow must have an address, in either tuple, in one of these prefixes.',
+    'The group selects only flows that have an address in one of these prefixes, before or after NAT.',
     list(ipPrefix, { min: 0, max: 1024 }),
     [],
   ),
@@ -109,16 +109,16 @@ export const vrrpFields = {
     'follow',
   ),
   instance: optional(
-    'The VRRP sync group or instance. Give exactly one. Not with `groups`.',
+    'The VRRP sync group or instance. Give either `group` or `instance`. Cannot be combined with `vrrp.groups`.',
     mapping(instanceFields),
   ),
   fifo: defaulted(
-    "keepalived's `vrrp_notify_fifo`, in a directory that outlives the daemon.",
+    "keepalived's `vrrp_notify_fifo`. Its directory must not be removed when raftwalld stops.",
     absolutePath(),
     `${KEEPALIVED_DIR}/fifo`,
   ),
   trackFile: optional(
-    `Track file that reports readiness to keepalived. Default: ${KEEPALIVED_DIR}/ready. Not with \`groups\`.`,
+    `Track file that reports readiness to keepalived. Default: ${KEEPALIVED_DIR}/ready. Cannot be combined with \`vrrp.groups\`.`,
     absolutePath(),
   ),
   advertIntervalMs: optional(
@@ -130,7 +130,7 @@ export const vrrpFields = {
     flag,
   ),
   priority: optional(
-    "This firewall's `priority` in a generated keepalived.conf. Default: 100; with `fastFailover` or `strict`, by its position in `cluster.members`.",
+    "This firewall's `priority` in a generated keepalived.conf. The default is 100. With `fastFailover` or the mode `strict`, the default depends on the position of the firewall in `cluster.members`.",
     integer(1, 254),
   ),
   groups: optional(

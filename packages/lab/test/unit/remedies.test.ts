@@ -15,6 +15,8 @@ const setupTest = readdirSync(setup)
   .join();
 /** This one needs power cuts. test/ended/bans.test.ts applies its remedy. */
 const afterPowerCuts = 'old-sets-used';
+/** This one needs systemd. test/walk/reboot.test.ts applies its remedies. */
+const withSystemd = 'service-not-enabled';
 /** The lab's kernel has no SELinux. test/package/selinux.test.ts checks the module that this command loads. */
 const selinux = /^semodule /;
 /** These need IPVS or the mode strict. cli/test/unit/host-remedies.test.ts applies them to files. */
@@ -25,7 +27,7 @@ const hostWide =
 
 it('each problem whose remedy has a command or lines has a case in test/remedies', () => {
   const untested = Object.entries(problemKinds)
-    .filter(([code]) => code !== afterPowerCuts)
+    .filter(([code]) => code !== afterPowerCuts && code !== withSystemd)
     .filter(([code, { remedy }]) => isApplicable(remedy) && !setupTest.includes(`repair('${code}'`))
     .filter(
       ([code, { remedy, localCheck }]) =>

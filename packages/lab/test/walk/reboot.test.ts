@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest';
 import { plan } from '../../src/index.ts';
+import {
+  bootFindings,
+  END_INDIRECT_START,
+  expectStates,
+  START_INDIRECTLY,
+} from './boot-services.ts';
 import { health, sharedRoots } from './debian-site.ts';
 import { stepsOf } from './readme.ts';
 import { prefixOf, programs } from './stock-programs.ts';
@@ -46,6 +52,10 @@ it.each([
     const site = await stockPair(roots(), names);
     await onBoth((name) => expectNoChange(site.on(name), install.script));
     await createCluster(site);
+    expect(await bootFindings(site.on('fw1'))).toEqual({
+      text: expect.stringMatching(new RegExp(`^these start at boot: ${names[1]}, .*$`, 'i')),
+      remedies: [],
+    });
     const routes = names.some((it) => programs[it].announces) ? await watchRoutes(site) : null;
     const sessions = await startSessions(site);
     const outages = {
@@ -101,6 +111,65 @@ it('a firewall boots alone with a dead member link, and forwards even if raftwal
   expect(await tablesOf(site.on('fw1')), 'after a failed start').not.toContain('guard');
   await expect.poll(() => site.on('fw1').run('ip address')).toContain(plan.virtualLeft);
   await site.openSessions({ sessions: 5, echoPort: 7_078 });
+}, 900_000);
+
+it('drain and doctor predict which services start after a reboot', async () => {
+  const site = await stockPair(roots(), ['ifupdown', 'nftables']);
+  await site.take(install);
+  await createCluster(site);
+  const fw1 = () => site.on('fw1');
+  const reboot = () => site.shutDown('fw1').then(() => site.powerOn('fw1'));
+  const services = 'nftables keepalived raftwalld raftwall-boot raftwall-shutdown';
+  const approval = [
+    'drained: this node takes no traffic until `raftwall undrain` or a restart',
+    'ok     fw2 carries the traffic.',
+    `ok     These services start at boot: ${services.replaceAll(' ', ', ')}.`,
+    'note   No other firewall can take over until fw1 is back.',
+    'fw1 can be rebooted now.\n',
+  ].join('\n');
+  const sessions = await site.openSessions({ sessions: 5 });
+  expect.soft(await fw1().run('raftwall drain')).toBe(approval);
+
+  await fw1().run('systemctl disable nftables keepalived\nsystemctl mask keepalived raftwall-boot');
+  const { remedies } = await bootFindings(fw1());
+  expect
+    .soft(remedies)
+    .toEqual([
+      'systemctl enable nftables',
+      'systemctl unmask keepalived && systemctl enable keepalived',
+      'systemctl unmask raftwall-boot',
+    ]);
+  await fw1().run(remedies.join('\n'));
+  expect.soft(await fw1().run('raftwall drain'), 'after the remedies').toBe(approval);
+
+  await fw1().run(START_INDIRECTLY);
+  expect.soft(await fw1().run('raftwall drain'), 'started indirectly').toBe(approval);
+  await reboot();
+  await expectStates(fw1(), services, 'active');
+  await health(fw1()).toMatchObject({ sessionsSafe: true });
+
+  await fw1().run(`${END_INDIRECT_START}
+    systemctl disable raftwalld
+    systemctl enable --runtime keepalived`);
+  expect
+    .soft(await fw1().run('raftwall drain'))
+    .toMatch(
+      /back.\nstop +nftables .*\nstop +keepalived .*\nstop +raftwalld .*\nDo not reboot fw1/,
+    );
+
+  await fw1().run("echo 'pre-up nft -f /etc/nftables.conf' >>/etc/network/interfaces");
+  expect.soft(await bootFindings(fw1())).toEqual({
+    text: expect.stringContaining('Check that /etc/network/interfaces loads the rules.'),
+    remedies: ['systemctl enable keepalived', 'systemctl enable raftwalld'],
+  });
+  await reboot();
+  await expectStates(fw1(), services, 'inactive');
+  expect(await tablesOf(fw1())).toContain('table ip site');
+  await sessions.assertSurvival();
+
+  expect(await site.on('fw2').run('unshare --net raftwall doctor || true')).toContain(
+    'systemd does not run here',
+  );
 }, 900_000);
 
 it('the upgrade from a package with a file in sysctl.d, as 0.4.0 has, changes nothing', async () => {

@@ -87,5 +87,5 @@ it('every member gives the remedy for the reason why flows were unprotected', as
   fw1.node.counters.syncUnprotected['not-held'] += 1;
   await clock.advance(2_000);
   for (const { health } of [fw1, fw3])
-    expect(health.problems[0].remedy).toMatch(/^For not-held, [^.]+\.$/);
+    expect(health.problems[0].remedy).toMatch(/^If the reason is not-held, [^.]+\.$/);
 });

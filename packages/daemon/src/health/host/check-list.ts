@@ -16,6 +16,7 @@ import {
 } from '../kernel/kernel-checks.ts';
 import { queueChecks, queueRules } from '../ruleset/queue-checks.ts';
 import { movableChecks, trackingChecks } from '../ruleset/ruleset-checks.ts';
+import { serviceChecks } from '../services/service-checks.ts';
 import { failed } from './finding.ts';
 import { type HostCheck, hostCheck } from './host-check.ts';
 
@@ -133,7 +134,7 @@ const ofServices: readonly HostCheck[] = [
   }),
 ];
 
-const ofConfig: readonly HostCheck[] = [
+const ofEveryMember: readonly HostCheck[] = [
   // The daemon checks the certificates that it has loaded instead.
   hostCheck({
     inputs: ['config'],
@@ -146,9 +147,25 @@ const ofConfig: readonly HostCheck[] = [
     needsRoot: false,
     run: ({ warnings }) => warnings.map((it) => failed('config-warning', null, it)),
   }),
+  hostCheck({
+    inputs: ['config'],
+    needsRoot: false,
+    isDoctorOnly: true,
+    run: ({ config }, host) => {
+      const setup = {
+        isWitness: config.node.witness,
+        isTrial: !config.kernel.apply,
+        hasVrrp: config.vrrp !== null,
+        hasRouting: Boolean(config.routing),
+      };
+      return serviceChecks(setup, host);
+    },
+  }),
 ];
 
 /** The checks of this machine, for the daemon and for `doctor`. */
 export function hostChecksFor(config: DaemonConfig | null): readonly HostCheck[] {
-  return config?.node.witness ? ofConfig : [...ofKernel, ...ofRuleset, ...ofServices, ...ofConfig];
+  return config?.node.witness
+    ? ofEveryMember
+    : [...ofKernel, ...ofRuleset, ...ofServices, ...ofEveryMember];
 }

@@ -27,9 +27,9 @@ export const differenceKinds = {
     title: 'Rules or sets differ, with no effect on forwarded packets',
     isSelfExplanatory: true,
     cause:
-      "The difference concerns only a firewall's own traffic, rules or an order without effect, or an interface that one of the firewalls lacks.",
+      "The rules that differ match only a firewall's own traffic, have no effect, or name an interface that one firewall lacks. Or the rules differ only in an order that does not matter.",
     remedy:
-      'None is needed for forwarded sessions, as long as VRRP is accepted. If the interface appears at a failover, check that its rules appear with it.',
+      'Forwarded sessions need no change, as long as the rules accept VRRP. If a script creates the missing interface at a failover, check that it also loads the rules for that interface.',
     isAdvice: true,
     risksSessions: false,
   },
@@ -64,7 +64,7 @@ export const differenceKinds = {
     severity: 'error',
     title: 'An interface has another name on one firewall',
     cause:
-      'The rules name it as another firewall does, so they match other packets after a failover.',
+      'The rules use the name that the interface has on another firewall. After a failover, they match the wrong packets, or none.',
     remedy: `Give it the same name on all firewalls, or put both names into the rules. ${accept}`,
     risksSessions: true,
     check: 'members.vips',
@@ -109,7 +109,8 @@ export const differenceKinds = {
   'helpers-differ': {
     severity: 'warning',
     title: 'The firewalls have different helper modules',
-    cause: 'A firewall without the module creates such flows without their helper.',
+    cause:
+      'A conntrack helper, such as that for FTP, admits the related connections of a flow. After a failover to a firewall without its module, these connections fail.',
     remedy: `Load the same modules on all firewalls, also in /etc/modules-load.d. ${accept}`,
     risksSessions: true,
     check: 'members.helpers',
@@ -120,7 +121,7 @@ export const differenceKinds = {
     cause:
       'Its rules or sets could not be listed, or it did not send them. A difference would not be found.',
     remedy:
-      'Install the tool that the message names, or check the member link. For options that no tool shows, give raftwalld CAP_NET_RAW, and keep native nftables rules out of the tables of iptables. To accept the gap, list the message in comparison.ignore.',
+      'Install the tool that the message names, or check the member link. If the options of an iptables rule could not be read, give raftwalld CAP_NET_RAW, and do not add rules with nft to the tables of iptables. To leave this part uncompared, list the message in comparison.ignore.',
     risksSessions: true,
     follows: [{ codes: ['connection'], scope: 'same-member', effectReasons: ['not-sent'] }],
     reasons: {
@@ -163,7 +164,7 @@ export const differenceKinds = {
     title: 'NAT ports may overlap',
     isSelfExplanatory: true,
     cause:
-      'Several firewalls forward. Their rules could not be compared, or overlap only for ping, masquerading or mapped addresses.',
+      'Several firewalls forward, so each needs its own NAT ports. Their NAT rules could not be compared. Or the rules overlap, but only for ping, for masquerading or for addresses from a map.',
     remedy:
       'Check that each firewall has its own addresses or ports in these rules. The command `nat-rules` prints such rules.',
     risksSessions: false,

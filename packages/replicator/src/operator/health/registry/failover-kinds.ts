@@ -4,7 +4,7 @@ import { deadInterface, failedDisk, readinessCauses, unready } from './shared-ca
 import { pairFailover } from './shared-remedies.ts';
 
 const becomeReady =
-  'If the node is starting or catching up, wait with `raftwall status --wait-ready 60` there. Otherwise load its rules, turn forwarding on, raise nf_conntrack_max or repair its disk, interface or route, whichever the message names.';
+  'If the node is starting or catching up, wait with `raftwall status --wait-ready 60` there. Otherwise the message names the fault. Load the rules if they are missing. Turn forwarding on if it is off. Raise nf_conntrack_max if the kernel is full. Repair a failed disk, interface or route.';
 const loadRules = {
   remedy: "Load the firewall's rules there, with `nft -f` or `iptables-restore`.",
 };
@@ -78,7 +78,7 @@ export const failoverKinds = {
     title: 'No standby can take over',
     isSelfExplanatory: true,
     cause:
-      'Every other firewall is unreachable, not ready, or without a working keepalived. Or a takeover needs a quorum, and none would remain.',
+      'Every other firewall is unreachable, not ready, or without a working keepalived. In the VRRP mode strict, and without VRRP, a takeover also needs a majority of the members to remain after the active node fails.',
     remedy: `Make another firewall ready: start its raftwalld and keepalived, repair its rules or paths, or end its drain. ${pairFailover}`,
     needsQuorum: true,
     follows: [
@@ -167,7 +167,8 @@ export const failoverKinds = {
     title: 'VRRP is in state FAULT',
     isSelfExplanatory: true,
     cause: 'An interface of the VRRP instance is down, or something that it tracks has failed.',
-    remedy: 'Run `ip link` on that firewall, and read `journalctl -u keepalived`.',
+    remedy:
+      'Read `journalctl -u keepalived` on that firewall. It names the interface or the script that has failed. Bring that interface up, or fix what the script checks.',
     isShared: true,
     blocksTakeover: true,
     showAfterMs: momentMs,
@@ -178,9 +179,9 @@ export const failoverKinds = {
     title: 'A firewall has no route to a router',
     isSelfExplanatory: true,
     cause:
-      'The link or the BGP session to that router is down, or the routing daemon is not running. The firewall attracts no traffic on either side.',
+      'The link or the BGP session to that router is down, or the routing daemon is not running. The routers on both sides then prefer the other firewalls.',
     remedy:
-      'Check the link, the routing daemon and its sessions on that firewall, and routing.routers.',
+      'Check the link, the routing daemon and its BGP sessions on that firewall. Check that routing.routers has the right addresses.',
     isShared: true,
     blocksTakeover: true,
     showAfterMs: momentMs,
@@ -192,7 +193,7 @@ export const failoverKinds = {
     cause:
       'It cannot set the addresses of the interface raftwall0, so the routers do not follow the state of this firewall.',
     remedy:
-      'Check with `ip address show raftwall0` that no other program manages the interface, and that raftwalld has CAP_NET_ADMIN. It keeps trying.',
+      'Check with `ip address show raftwall0` that no other program manages the interface, and that raftwalld has CAP_NET_ADMIN. raftwalld tries again by itself.',
     isShared: true,
     blocksTakeover: true,
     risksSessions: false,
@@ -204,7 +205,7 @@ export const failoverKinds = {
     cause:
       'The program in failover.hook returned an error or timed out, so the traffic may not follow the active node.',
     remedy:
-      'Check that the user of raftwalld can run the program, and that it exits with 0 within failover.timeoutMs. raftwalld repeats it every 2 s.',
+      'Check that the user of raftwalld can run the program, and that it exits with 0 within failover.timeoutMs. raftwalld runs the program again every 2 s.',
     isShared: true,
     blocksTakeover: true,
     risksSessions: true,
@@ -214,7 +215,7 @@ export const failoverKinds = {
     title: 'The failover hook is moving the traffic',
     isSelfExplanatory: true,
     cause:
-      'The hook of the active node is running, or waits for an older call on another firewall. The traffic may still be on that firewall.',
+      'The hook of the active node is running, or waits until the hook of another firewall has finished. The traffic may still be on that other firewall.',
     remedy: 'Wait before you switch a firewall off. Each call ends within failover.timeoutMs.',
     isShared: true,
     isUnlogged: true,
@@ -224,7 +225,8 @@ export const failoverKinds = {
     severity: 'error',
     title: 'The VIPs are on no firewall, or on several',
     cause: 'The failover manager is moving them, has stopped them, or has a split brain.',
-    remedy: 'Check the failover manager, and that cluster.virtualAddresses lists its addresses.',
+    remedy:
+      'Use the failover manager, such as Pacemaker, to start the VIPs on exactly one firewall. Check that cluster.virtualAddresses lists the addresses that it moves.',
     risksSessions: true,
     follows: [{ codes: ['connection'], scope: 'other-firewall', effectReasons: ['none'] }],
     showAfterMs: momentMs,
@@ -234,7 +236,7 @@ export const failoverKinds = {
     title: 'keepalived does not write to the notify FIFO',
     isSelfExplanatory: true,
     cause:
-      'vrrp_notify_fifo in keepalived.conf is missing, has another path than vrrp.fifo, or names the wrong user. raftwalld follows the VIPs instead, and cannot see the state FAULT.',
+      'vrrp_notify_fifo in keepalived.conf is missing, has another path than vrrp.fifo, or names the wrong user. raftwalld then infers the VRRP state from the VIPs on the interfaces, and cannot detect the state FAULT.',
     remedy: 'Run `raftwall keepalived-update` on that firewall.',
     isShared: true,
     showAfterMs: momentMs,
@@ -246,7 +248,7 @@ export const failoverKinds = {
     title: 'keepalived does not use the track file or its liveness script',
     isSelfExplanatory: true,
     cause:
-      'keepalived.conf does not track the file, keepalived was not reloaded, or it has disabled the script and logged the reason. keepalived 2.3 disables the script of raftwall 0.3.0 and earlier. It can then give the VIPs to a firewall that is not ready.',
+      'keepalived can give the VIPs to a firewall that is not ready, because only the track file and its script report readiness. Their lines are missing in keepalived.conf, keepalived was not reloaded, or its log shows that it has disabled the script. keepalived 2.3 disables the script that raftwall 0.3.0 and earlier wrote.',
     remedy: 'Run `raftwall keepalived-update` on that firewall.',
     isShared: true,
     risksSessions: true,
@@ -257,7 +259,7 @@ export const failoverKinds = {
     severity: 'warning',
     title: 'keepalived.conf needs an update',
     cause:
-      'raftwalld cannot read the file, or the file lacks lines that rank the firewalls by their flows. After several faults, the VIPs can be on the wrong firewall.',
+      'raftwalld cannot read the file, or the file lacks the lines that make keepalived prefer the firewall with the newest flows. After several faults, the VIPs can be on the wrong firewall.',
     remedy: 'Run `raftwall keepalived-update` on that firewall.',
     isShared: true,
     showAfterMs: momentMs,
@@ -279,7 +281,7 @@ export const failoverKinds = {
     title: 'The track file cannot be written',
     isSelfExplanatory: true,
     cause: 'Its disk is full or read-only, or raftwalld has no permission for its directory.',
-    remedy: 'Free some space, or give the directory to the user of raftwalld.',
+    remedy: 'Free some space, or make the user of raftwalld the owner of the directory.',
     isShared: true,
     risksSessions: true,
     follows: [{ ...failedDisk, effectReasons: ['ENOSPC', 'EROFS', 'EIO'] }],

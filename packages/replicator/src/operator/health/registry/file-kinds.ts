@@ -8,7 +8,7 @@ export const fileKinds = {
     isSelfExplanatory: true,
     cause: 'raftwalld still runs with the earlier settings.',
     remedy:
-      'Check the file with `raftwalld --check`, then run `systemctl reload raftwalld`. If this warning stays, the remaining keys need a restart.',
+      'Check the file with `raftwalld --check`, then run `systemctl reload raftwalld`. If this warning stays, restart raftwalld, because a reload cannot apply every key.',
     isShared: true,
     showAfterMs: momentMs,
     risksSessions: false,
@@ -27,7 +27,7 @@ export const fileKinds = {
   'certificate-expired': {
     severity: 'error',
     title: 'A certificate of this node is expired or not valid yet',
-    cause: 'Open connections continue, but new ones are refused.',
+    cause: 'Open TLS connections to this node continue, but new ones fail.',
     remedy: renew,
     isShared: true,
     alert: 'RaftwallCertificateExpires',

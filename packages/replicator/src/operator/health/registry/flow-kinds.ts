@@ -12,12 +12,13 @@ export const unintendedReasons: readonly UnreplicatedReason[] = [
 ];
 
 const syncRemedies = {
-  deadline: 'For deadline, check the disks and links, or raise replication.syncDeadlineMs.',
-  'no-quorum': 'For no-quorum, check the other members.',
-  'not-active': 'For not-active, check why traffic passes a standby.',
-  'table-full': 'For table-full, raise the flow limit.',
+  deadline:
+    'If the reason is deadline, check the disks and the member links, or raise replication.syncDeadlineMs.',
+  'no-quorum': 'If the reason is no-quorum, start the other members or repair their links.',
+  'not-active': 'If the reason is not-active, check why traffic passes a standby.',
+  'table-full': 'If the reason is table-full, raise the flow limit.',
   'not-held':
-    'For not-held, check for high CPU load, a flood, or a program that keeps flushing the rules.',
+    'If the reason is not-held, check for high CPU load, a flood, or a program that keeps flushing the rules.',
 };
 
 /** One round may be late on a busy host, so the alarm waits for the next one. */
@@ -59,7 +60,7 @@ export const flowKinds = {
     title: 'There is no proof that a standby has the flows',
     isSelfExplanatory: true,
     cause:
-      "Every two seconds, a sample of flows must be in each standby's kernel within a second. The message names the step that failed.",
+      "Every two seconds, raftwalld checks that a sample of flows reaches each standby's kernel within a second. This check has failed, and the message names the step.",
     remedy:
       'Check the MTU and packet loss of the member link, and the CPU load and disks of both firewalls. Stop other programs that change the conntrack table. If the problem stays, restart raftwalld on the firewall whose step failed.',
     needsQuorum: true,
@@ -75,7 +76,8 @@ export const flowKinds = {
     severity: 'warning',
     title: 'An older release cannot prove replication',
     isSelfExplanatory: true,
-    cause: 'Flows are replicated as before, but releases before 0.3.0 do not check the kernels.',
+    cause:
+      'Flows are replicated as before, but releases before 0.3.0 cannot confirm that a standby has them in its kernel.',
     remedy: 'Upgrade all firewalls.',
     needsQuorum: true,
     risksSessions: true,
@@ -99,7 +101,8 @@ export const flowKinds = {
     title: 'The replicated table is nearly full',
     isSelfExplanatory: true,
     cause: 'The table is above 85 % of its limit. At the limit, new flows are not replicated.',
-    remedy: 'Raise the limit with `raftwall flows limit COUNT`, or narrow capture.filter.',
+    remedy:
+      'Raise the limit with `raftwall flows limit COUNT`, or exclude more flows with capture.filter.',
     alert: 'RaftwallTableNearlyFull',
     risksSessions: false,
     check: 'cluster.table-limit',
@@ -108,7 +111,8 @@ export const flowKinds = {
     severity: 'error',
     title: 'The replicated table is full',
     cause: 'New flows are not replicated, so a failover loses them.',
-    remedy: 'Raise the limit with `raftwall flows limit COUNT`, or narrow capture.filter.',
+    remedy:
+      'Raise the limit with `raftwall flows limit COUNT`, or exclude more flows with capture.filter.',
     isUnlogged: true,
     alert: 'RaftwallTableFull',
     risksSessions: true,
@@ -141,9 +145,9 @@ export const flowKinds = {
     severity: 'error',
     title: 'Traffic between two MASTERs is in no traffic group',
     cause:
-      'Its two networks have their gateways on different firewalls, and no select in vrrp.groups has them. The second firewall lacks the flow and drops its replies, so new sessions do not open.',
+      'The client and the server have their gateways on different firewalls. No group in vrrp.groups selects their networks, so their flows are not replicated. The second firewall lacks the flow and drops its replies, so new sessions do not open.',
     remedy:
-      'In raftwall.yaml of every member, add each network to select.prefixes of the group with its gateway. On the firewalls, also set `replication.asymmetric: true`. Then run `systemctl stop raftwalld` on all members, and `systemctl start raftwalld` on all.',
+      'In raftwall.yaml of every member, add each network to select.prefixes of the group that has the gateway VIP of that network. On the firewalls, also set `replication.asymmetric: true`. Then run `systemctl stop raftwalld` on all members, and `systemctl start raftwalld` on all.',
     isShared: true,
     risksSessions: true,
   },
@@ -151,7 +155,7 @@ export const flowKinds = {
     severity: 'warning',
     title: 'Established connections take asymmetric paths',
     cause:
-      'Their other direction passes another firewall, or none. They go on, but new sessions on this path would not open.',
+      'This firewall forwards only one direction of these connections. They continue, but new sessions on this path would not open.',
     remedy: `${allowAsymmetry} Or route both directions through one firewall.`,
     isShared: true,
     alert: 'RaftwallAsymmetricTraffic',
@@ -161,7 +165,7 @@ export const flowKinds = {
     severity: 'error',
     title: 'The firewalls differ in replication.asymmetric',
     cause:
-      'A firewall without the key, or with release 0.1.0, neither fetches flows nor answers the others. Sessions on asymmetric paths are delayed or do not open.',
+      'With this key, a firewall asks the others for the flow of an unknown reply. A firewall that lacks the key, or runs release 0.1.0, neither asks nor answers. Sessions on asymmetric paths are delayed or do not open.',
     remedy: 'Set the same value on every firewall, and restart raftwalld on one at a time.',
     risksSessions: true,
   },

@@ -10,7 +10,8 @@ export const harmKinds = {
     isSelfExplanatory: true,
     cause:
       'Flows changed faster than raftwalld could read their events. They are replicated late, by a resync.',
-    remedy: 'Check the CPU load. Raise kernel.eventBufferBytes, or narrow capture.filter.',
+    remedy:
+      'Check the CPU load. Raise kernel.eventBufferBytes, or exclude more flows with capture.filter.',
     risksSessions: false,
   },
   'queue-overflow': {

@@ -24,9 +24,10 @@ export const hostKinds = {
     severity: 'warning',
     isShared: true,
     title: 'A rule suppresses conntrack events',
-    cause: 'Its flows emit no event when they are established, so only a resync replicates them.',
+    cause:
+      'The flows that match the rule emit no event when they are established, so only a resync replicates them.',
     remedy:
-      'Add the events reply and assured to the mask of that rule. To leave flows out, use the replication mode none.',
+      'Add reply and assured to the events that this rule allows. If the rule was meant to keep flows from being replicated, use the replication mode none.',
     risksSessions: true,
     localCheck: 'ruleset.events',
   },
@@ -45,7 +46,7 @@ export const hostKinds = {
     ...error,
     title: 'A conntrack table is nearly full',
     cause:
-      'It is above 90 % of its limit. A standby then adds no flows. At the limit, the active firewall refuses new connections.',
+      'It is above 90 % of its limit. A standby then stops writing replicated flows to its kernel. At the limit, the active firewall refuses new connections.',
     remedy: 'Raise nf_conntrack_max and kernel.maxEntries on all firewalls.',
     risksSessions: false,
     localCheck: 'kernel.room',
@@ -55,7 +56,7 @@ export const hostKinds = {
     title: 'keepalived.conf has an error, or does not fit raftwall.yaml',
     isSelfExplanatory: true,
     cause:
-      'An instance, a sync group, a user, nopreempt or advert_int is wrong. The VIPs may not follow the readiness of the firewalls.',
+      'An instance, a sync group, a user, nopreempt or advert_int is wrong. The VIPs may then stay on a firewall that is not ready.',
     remedy:
       'Correct the line of keepalived.conf that the message names, test the file with `keepalived --config-test`, and reload keepalived.',
     risksSessions: false,
@@ -89,14 +90,15 @@ export const hostKinds = {
     cause:
       'IPVS has its own connection table, which raftwall does not replicate. A failover loses the balanced connections.',
     remedy:
-      'Put `lvs_sync_daemon INTERFACE` into global_defs on all firewalls, with the interface of the member link, and accept 8848/udp there.',
+      'Put `lvs_sync_daemon INTERFACE` into global_defs of keepalived.conf on all firewalls. Use the interface of the member link, and accept 8848/udp on it.',
     risksSessions: true,
     localCheck: 'kernel.ipvs',
   },
   'conntrackd-not-retired': {
     ...advice,
     title: 'conntrackd still runs after a migration',
-    cause: 'Its notify scripts can commit a stale cache or flush the kernel at a failover.',
+    cause:
+      'At a failover, its notify scripts can write outdated flows to the kernel, or flush the conntrack table.',
     remedy: 'When a second firewall is ready, run `raftwall retire-conntrackd`.',
     risksSessions: false,
     localCheck: 'conntrackd.running',
@@ -116,7 +118,7 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause: 'nf_conntrack_max, nf_conntrack_buckets or the event buffer may not suffice under load.',
     remedy:
-      'Raise nf_conntrack_max to kernel.maxEntries, and nf_conntrack_buckets to a quarter of that. Leave kernel.eventBufferBytes at its default, and in a container raise net.core.rmem_max to it.',
+      'Raise nf_conntrack_max to kernel.maxEntries, and nf_conntrack_buckets to a quarter of that. Leave kernel.eventBufferBytes at its default. If raftwalld runs in a container, raise net.core.rmem_max on the host to that size.',
     risksSessions: false,
     reasons: checksOf('kernel', ['buckets', 'event-buffer', 'room']),
   },
@@ -127,7 +129,7 @@ export const hostKinds = {
     cause:
       'Timers, priorities, preemption, the initial state, sync groups or users differ from the recommended ones.',
     remedy:
-      'Change that setting as in the example for your vrrp.mode in deploy/keepalived, on all firewalls, and reload keepalived.',
+      'Change the setting that the message names on all firewalls, and reload keepalived. /usr/share/doc/raftwall/examples/keepalived has the recommended file for each vrrp.mode.',
     risksSessions: false,
     reasons: {
       ...checksOf('keepalived', [
@@ -152,7 +154,8 @@ export const hostKinds = {
     title: 'keepalived does not move a listed VIP',
     isSelfExplanatory: true,
     cause: 'The address is in cluster.virtualAddresses, but not in keepalived.conf.',
-    remedy: 'Add it to keepalived.conf. If all firewalls have it, remove it from the list.',
+    remedy:
+      'Add the address to keepalived.conf. If all firewalls have that address permanently, remove it from cluster.virtualAddresses instead.',
     risksSessions: false,
     localCheck: 'keepalived.virtual-addresses',
   },
@@ -162,7 +165,7 @@ export const hostKinds = {
     cause:
       'While SELinux is enforcing, keepalived cannot use it, unless your own policy allows that.',
     remedy:
-      'Keep both in /var/lib/raftwall/keepalived, load the SELinux module raftwall.cil, and relabel the directory.',
+      'Keep the FIFO and the track files in /var/lib/raftwall/keepalived, load the SELinux module raftwall.cil, and relabel the directory.',
     risksSessions: false,
     localCheck: 'keepalived.selinux',
   },
@@ -240,6 +243,24 @@ export const hostKinds = {
     isDoctorOnly: true,
     risksSessions: false,
     localCheck: 'daemon.reachable',
+  },
+  'service-not-enabled': {
+    severity: 'warning',
+    title: 'A service runs now, but will not start at boot',
+    cause:
+      'Its systemd unit is disabled or masked, and no other unit starts it. After a reboot, the firewall lacks its rules, keepalived, its routing daemon, raftwalld or a guard unit.',
+    remedy:
+      'Run `systemctl enable NAME` for the service that the message names. If it is masked, run `systemctl unmask NAME` first.',
+    isDoctorOnly: true,
+    risksSessions: false,
+    localCheck: 'services.boot',
+    reasons: {
+      rules: { cause: 'After a reboot, this firewall lacks the rules that the service loads.' },
+      keepalived: { cause: 'After a reboot, this firewall cannot take the VIPs.' },
+      routing: { cause: 'After a reboot, the routers send this firewall no traffic.' },
+      raftwalld: { cause: 'After a reboot, this member gets no flows and does not vote.' },
+      guard: { cause: 'Packets that arrive during a boot or a shutdown can break their sessions.' },
+    },
   },
   'clock-wrong': {
     severity: 'warning',

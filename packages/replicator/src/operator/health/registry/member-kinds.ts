@@ -8,9 +8,9 @@ export const memberKinds = {
     title: 'No quorum',
     isSelfExplanatory: true,
     cause:
-      'This node cannot reach a majority of the voters, or they have no leader yet. The firewalls keep forwarding, but no flow is replicated.',
+      'This node cannot reach a majority of the voting members, or they have not elected a leader yet. No flow is replicated. The firewalls keep forwarding, except in the VRRP mode strict.',
     remedy:
-      'Start raftwalld on the other members, and check the member link. If the partner in a pair is lost permanently, run `raftwall members remove ID --force`. If the majority of a larger cluster is, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
+      'Start raftwalld on the other members, and check the member link. The next steps are only for members that will never return. In a pair, run `raftwall members remove ID --force` on the remaining firewall, with the id of the lost one. In a larger cluster, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
     alert: 'RaftwallNoQuorum',
     follows: [{ codes: ['connection'], scope: 'lost-majority' }],
     risksSessions: true,
@@ -30,7 +30,7 @@ export const memberKinds = {
     title: 'One of the links to a member is down',
     isSelfExplanatory: true,
     cause:
-      'The member lacks the address, or the link has no carrier or drops packets in one direction or above some size. Replication goes on over another link.',
+      'The link has no carrier, or the member lacks its address on that link. The link may also drop large packets, or all packets in one direction. Replication goes on over another link.',
     remedy:
       'Check the cable, the switch and the MTU, and that the member has the address. Allow the member port on that interface in the input rules.',
     isShared: true,
@@ -69,7 +69,7 @@ export const memberKinds = {
     title: 'A member is connected in one direction only',
     isSelfExplanatory: true,
     cause:
-      'The member port is blocked in one direction. Each member connects to every other member. A node that has not been added to a cluster of an older release gets no connections either.',
+      'The member port is blocked in one direction. Each member must be able to connect to every other member. If the others run an older release, the cause can also be that this node has not been added as a member.',
     remedy: 'Accept TCP to the member port from all other members, on every firewall.',
     isConnection: true,
     showAfterMs: momentMs,
@@ -104,7 +104,7 @@ export const memberKinds = {
     isSelfExplanatory: true,
     cause: 'The CA in peers.tls.ca of this node did not sign the certificate of that member.',
     remedy:
-      "Copy the files of peers.tls.ca and peers.tls.caKey from a working member to the firewall that differs, and run `systemctl reload raftwalld` there. Without peers.tls.caKey, also issue its certificate from the cluster's CA.",
+      "Copy the files of peers.tls.ca and peers.tls.caKey from a working member to the firewall that differs, and run `systemctl reload raftwalld` there. If peers.tls.caKey is not set, also give that firewall a new certificate from the cluster's CA.",
     isConnection: true,
     risksSessions: false,
     check: 'cluster.members',
@@ -125,7 +125,7 @@ export const memberKinds = {
     title: 'The handshake with a member fails',
     isSelfExplanatory: true,
     cause:
-      'The two nodes differ in peers.tls, node.id, vrrp.groups or version, a data directory was emptied or recovered, or this node is not a member.',
+      'The two nodes differ in peers.tls, node.id, vrrp.groups or version. It also happens if this node is not a member, or if the data directory of one node was emptied or recovered.',
     remedy: `Correct the setting that the message names. If a firewall was removed, has lost its data, or has data from before a recovery, ${rejoin}.`,
     isConnection: true,
     showAfterMs: momentMs,
@@ -138,7 +138,7 @@ export const memberKinds = {
     cause:
       "It has the cluster's name and credentials, but it was removed or has not been added. It is refused.",
     remedy:
-      'Stop raftwalld on that host, or add it as a member. Only a host that is out of your control calls for a new CA.',
+      'Stop raftwalld on that host, or add it as a member. If you no longer control that host, replace the CA of the cluster, because the host still has valid credentials.',
     isShared: true,
     risksSessions: false,
   },
@@ -147,8 +147,8 @@ export const memberKinds = {
     title: 'The cluster has two voters',
     isSelfExplanatory: true,
     cause:
-      'While one voter is down, members, settings and tokens cannot change. A power cut of the other then loses the sessions of its last seconds, or more with a large table.',
-    remedy: `${pairFailover} A witness also lets a lone firewall store its sessions, and decides between two MASTERs.`,
+      'While one of the two is down, you cannot change members, settings or tokens. If the other then loses power too, the sessions that opened in its last seconds are lost. With a large table, that period can be minutes.',
+    remedy: `${pairFailover} A witness is a third member that only votes. Add one to keep the quorum while a firewall is down, and to decide which firewall is active if both are MASTER.`,
     isAdvice: true,
     risksSessions: false,
     check: 'cluster.voters',

@@ -11,7 +11,7 @@ export const sharedStateKinds = {
     ...risk,
     title: 'A member cannot apply the cluster settings',
     cause:
-      'The settings do not fit its file or its kernel. It may have been down when they were checked. It tries again every 5 seconds.',
+      'The settings conflict with the raftwall.yaml or the kernel of that member. It may have been down when the settings were applied, so it could not refuse them. It tries again every 5 seconds.',
     remedy:
       'Give that member the interface, program or key that the message names, or run `raftwall config rollback`.',
   },
@@ -30,7 +30,7 @@ export const sharedStateKinds = {
     title: 'A replicated set has different types',
     isSelfExplanatory: true,
     cause:
-      'Only firewalls with the same type share elements. A standby is not ready while it cannot take those of the active node.',
+      'Elements are copied only between firewalls on which the set has the same type. A standby is not ready while it cannot store the elements of the active node.',
     remedy: 'Declare the set with the same type and flags on all firewalls.',
   },
   'set-unsupported': {
@@ -38,9 +38,9 @@ export const sharedStateKinds = {
     title: 'A set cannot be copied safely',
     isSelfExplanatory: true,
     cause:
-      'A copy of its elements would match other packets than the original, so the set is left alone.',
+      'A copy of its elements would match other packets than the original, so the set is not replicated.',
     remedy:
-      'Remove it from `sets`. If two ranges cross, you can instead split one on all firewalls.',
+      'Remove the set from `sets`. If the cause is two ranges that partly overlap, you can instead split one of them, on all firewalls.',
   },
   'set-swap-may-fail': {
     severity: 'warning',
@@ -48,7 +48,7 @@ export const sharedStateKinds = {
     title: 'A poll can make `ipset swap` fail',
     isSelfExplanatory: true,
     cause:
-      'The kernel refuses a swap while any program lists a large ipset. raftwalld does not poll while a script fills the new set. A script that pauses before its swap, or runs for over 10 s, can still meet a poll.',
+      'raftwalld lists each replicated ipset regularly, and the kernel refuses a swap while a large ipset is being listed. raftwalld waits while a script fills a new set. The swap can still fail if the script pauses before it, or runs for over 10 s.',
     remedy: 'Have the script repeat a swap that fails.',
     risksSessions: false,
   },
@@ -59,15 +59,15 @@ export const sharedStateKinds = {
     cause:
       'The set is full on this firewall, two ranges overlap, its type or flags were changed, the limit of elements is reached, or a member runs a release before 0.3.0.',
     remedy:
-      'Give a full set the same size on all firewalls, or delete elements. For an overlap, delete the range that this firewall has. The range of the cluster then takes its place: delete that too before you add another. The elements of an earlier type come back with its declaration. To give them up, apply `sets` once without the set.',
+      'If the set is full, give it the same size on all firewalls, or delete elements. If two ranges overlap, delete the range that this firewall has. raftwalld then adds the range of the other firewalls, which you can keep or delete. If you have changed the type, the old elements return when you declare the old type again. To discard them, remove the set from `sets`, apply that, and add it again.',
   },
   'set-not-saved': {
     severity: 'warning',
     showAfterMs: 2_900,
-    title: 'Changes of a set are on no disk',
+    title: 'Changes of a set are not saved to disk',
     isSelfExplanatory: true,
     cause:
-      'Without a quorum, a firewall saves the changes of its sets to its own disk. That disk has failed, or the changes exceed a limit: 250,000 in all, or 50 a second for long in polled sets.',
+      'Without a quorum, a firewall saves the changes of its sets to its own disk. That disk has failed, or there are too many changes. The limit is 250,000. Sets that rules fill, and ipsets, are also limited to an average of 50 changes a second.',
     remedy: 'Bring the missing members back. After a disk error, check the free space and `dmesg`.',
     risksSessions: false,
   },
@@ -77,7 +77,7 @@ export const sharedStateKinds = {
     title: 'A firewall has forwarded with old sets',
     isSelfExplanatory: true,
     cause:
-      'It started without a quorum, and could not reach the members that had newer elements. Its sets are up to date now, but a rule for new connections does not stop open sessions.',
+      'It started without a quorum, and could not reach the members that had newer elements. Its sets are up to date now. But a blocked host may have opened sessions meanwhile, and these stay open.',
     remedy:
       'On the MASTER, run `raftwall flows delete --src ADDRESS` for each host that the sets block. Then clear this warning with `systemctl reload raftwalld` on the named firewall, or wait a day.',
     risksSessions: false,

@@ -37,7 +37,7 @@ export const steeringKinds = {
     cause:
       "Packets are steered only on the listed interfaces, and not if they are for one firewall's own address. The replies to these connections reach a firewall that lacks their flow.",
     remedy:
-      'Add the interface to steering.inside or steering.outside. If it is a tunnel or a container bridge, masquerade its traffic. Make a NAT address a VIP, or add it to lo on all firewalls. The problem ends a minute after the last such packet.',
+      'Add the interface to steering.inside or steering.outside. If it is a tunnel or a container bridge, masquerade its traffic. If the traffic has NAT to the address of one firewall, make that address a VIP, or add it to lo on all firewalls. The problem ends a minute after the last such packet.',
   },
   'steering-interface-missing': {
     ...shared,
@@ -50,7 +50,7 @@ export const steeringKinds = {
   'steering-no-share': {
     ...shared,
     severity: 'warning',
-    title: 'A firewall gives up its buckets',
+    title: 'A firewall gives up its share of the traffic',
     cause:
       'It lacks a link, a route or a setting that it needs to forward. The other firewalls carry its share.',
     remedy:
@@ -68,7 +68,7 @@ export const steeringKinds = {
     title: 'Not all firewalls steer',
     isSelfExplanatory: true,
     cause:
-      'Steering begins when every reachable firewall has the section and is ready, and all members run release 0.3.0 or later. Until then, new connections fail on asymmetric paths.',
+      'Steering begins when every reachable firewall is ready and has the section steering in its configuration. All members must also run release 0.3.0 or later. Until then, new connections fail on asymmetric paths.',
     remedy:
       'Apply the section steering with `raftwall config apply`. Or add it to the file and run `systemctl restart raftwalld` on every firewall, one at a time.',
     follows: [{ codes: ['steering-failed'], scope: 'named-member' }],

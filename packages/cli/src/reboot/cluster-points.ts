@@ -1,0 +1,64 @@
+import type { HealthProblem, NodeStatus } from '@raftwall/admin-api/client';
+import { rowOf } from '@raftwall/daemon/internal/health';
+import { successorsOf } from './traffic-points.ts';
+import { type Point, point } from './verdict.ts';
+
+/** The place of the traffic is not decided. */
+const unsettledCodes = ['split-brain', 'vips-misplaced', 'failover-hook-pending'];
+/** The firewall lacks its rules, or does not forward. */
+const brokenReasons = ['no-tracking', 'no-nat', 'no-forwarding'];
+/** This firewall may be the only one on which some sessions work. */
+const differenceCodes = ['rules-differ', 'sets-differ', 'vips-differ', 'interfaces-differ'];
+/** A service would start with a file that it has not run with. */
+const fileCodes = ['config-changed', 'keepalived-misconfigured'];
+
+/** The problems that matter for a reboot of this member. */
+export function problemPoints(status: NodeStatus): Point[] {
+  return (status.health?.problems ?? []).flatMap((problem) => {
+    const result = weightOf(problem, status);
+    return result === null ? [] : point(result, `${problem.message} [${problem.code}]`);
+  });
+}
+
+function weightOf(problem: HealthProblem, status: NodeStatus): Point['result'] | null {
+  const { code, member, reason = '' } = problem;
+  if (unsettledCodes.includes(code)) return 'stop';
+  if (member === status.node && fileCodes.includes(code)) return 'check';
+  if (status.witness) return null;
+  const isBroken =
+    code === 'path-failed' || rowOf(problem).blocksTakeover || brokenReasons.includes(reason);
+  if (isBroken && successorsOf(status).includes(member ?? '')) return 'stop';
+  return differenceCodes.includes(code) ? 'check' : null;
+}
+
+/** What the cluster lacks while this member is down. */
+export function absencePoints(status: NodeStatus): Point[] {
+  return [...quorumPoints(status), ...standbyPoints(status), ...steeringPoints(status)];
+}
+
+function quorumPoints({ node, members, vrrp, witness }: NodeStatus): Point[] {
+  const voters = members.filter(({ role }) => role !== 'learner');
+  const staying = voters.filter(({ id, reachable }) => reachable && id !== node);
+  if (2 * staying.length > voters.length) return [];
+  const text = `Without ${node}, the cluster has no quorum.`;
+  const strict = 'In the VRRP mode strict, all firewalls then give up the VIPs.';
+  if (vrrp?.mode === 'strict') return [point('stop', `${text} ${strict}`)];
+  // Every reboot in a pair does that.
+  if (voters.length <= 2 && vrrp !== null) return [];
+  // A witness does not know the VRRP mode.
+  const effect = `No flow is then replicated.${witness ? ` ${strict}` : ''}`;
+  return [point('check', `${text} ${effect} Check whether another member can return first.`)];
+}
+
+function standbyPoints({ node, members, witness }: NodeStatus): Point[] {
+  const others = members.filter((it) => it.id !== node && it.reachable && !it.witness);
+  if (witness || others.length !== 1) return [];
+  return [point('note', `No other firewall can take over until ${node} is back.`)];
+}
+
+/** The packets that a firewall steers to another one do not count as forwarded. */
+function steeringPoints({ node, steering, routing, vrrp }: NodeStatus): Point[] {
+  if (!steering || routing || vrrp) return [];
+  const text = `raftwall does not control the routes to ${node}. Check that the routers no longer send it packets.`;
+  return [point('check', text)];
+}
