@@ -39,7 +39,7 @@ const gateSuites = [
   { name: 'parity', only: ['one-firewall'] },
   { name: 'kernel', except: ['ruleset-watch', 'capture-fixtures'] },
   { name: 'release', only: ['public-names', 'stored-data'] },
-  { name: 'dashboard', only: ['packages/dashboard'] },
+  { name: 'dashboard', only: ['browser/page', 'browser/documentation'] },
   { name: 'process', only: ['chaos-of-three', 'partitions'] },
   { name: 'core', flags: ['--coverage'] },
 ];

@@ -40,7 +40,7 @@ const touches: readonly (readonly [specifier: string, place: string])[] = [
   ['fastify', 'packages/admin-api/src/'],
   ['prom-client', 'packages/admin-api/src/'],
   ['pino', 'packages/daemon/src/runtime/logger.ts'],
-  ['uplot', 'packages/dashboard/src/page/charts.ts'],
+  ['uplot', 'packages/dashboard/src/page/raft/charts.ts'],
   ['yaml', 'packages/'],
 ];
 

@@ -1,16 +1,16 @@
 import {
   type AdminClient,
   type ChartSample,
-  type Failover,
   type NodeEvent,
   type NodeStatus,
   RefusedError,
 } from '@raftwall/admin-api/client';
-import { Scrape } from './metrics-text.ts';
-import { Repeater } from './repeater.ts';
-import type { Look } from './samples.ts';
-import { GAP_MS } from './samples.ts';
-import { ENTRIES_MAX } from './timeline.ts';
+import { errorText } from './common/format.ts';
+import { Repeater } from './common/repeater.ts';
+import { Scrape } from './raft/metrics-text.ts';
+import { ENTRIES_MAX } from './raft/node-events.ts';
+import type { Look } from './raft/samples.ts';
+import { GAP_MS } from './raft/samples.ts';
 
 /** How the page stands with its node. */
 export type Link =
@@ -22,25 +22,23 @@ export interface FeedListener {
   onLink(link: Link): void;
   onStatus(status: NodeStatus): void;
   onEvent(event: NodeEvent): void;
-  onFailovers(failovers: readonly Failover[]): void;
+  /** Whether the charts are in view. */
+  wantsMetrics(): boolean;
   onLook(look: Look): void;
   onHistory(history: readonly ChartSample[]): void;
 }
 
 const STATUS_INTERVAL_MS = 1000;
 const METRICS_INTERVAL_MS = 2000;
-/** The cause of a failover is recorded a few seconds after its event. */
-const FAILOVERS_INTERVAL_MS = 3000;
 /** Until the stream of events is opened again; the daemon serves many pages. */
 const REOPEN_MS = 1000;
 
-/** Everything that the page shows beside flows, from the node that served it. */
+/** Everything that the page shows beside the flows and the timeline, from the node that served it. */
 export class NodeFeed {
   readonly #client: AdminClient;
   readonly #listener: FeedListener;
   readonly #status: Repeater;
   readonly #metrics: Repeater;
-  readonly #failovers: Repeater;
   readonly #events: Repeater;
   #scrapedAtMs = 0;
   #streaming = new AbortController();
@@ -51,9 +49,12 @@ export class NodeFeed {
     this.#listener = listener;
     const isHidden = () => document.hidden || this.isTokenWanted;
     this.#status = this.#repeat(STATUS_INTERVAL_MS, isHidden, () => this.#readStatus());
-    this.#metrics = this.#repeat(METRICS_INTERVAL_MS, isHidden, () => this.#readMetrics());
-    this.#failovers = this.#repeat(FAILOVERS_INTERVAL_MS, isHidden, () => this.#readFailovers());
-    // Also while nobody looks: what happens meanwhile belongs into the timeline.
+    this.#metrics = this.#repeat(
+      METRICS_INTERVAL_MS,
+      () => isHidden() || !listener.wantsMetrics(),
+      () => this.#readMetrics(),
+    );
+    // Also while nobody looks: what happens meanwhile belongs in the node's events.
     this.#events = this.#repeat(
       REOPEN_MS,
       () => this.#link.kind !== 'live',
@@ -66,22 +67,15 @@ export class NodeFeed {
     return this.#link.kind === 'token-wanted';
   }
 
-  start(): void {
-    document.addEventListener('visibilitychange', () => this.refresh());
-    this.refresh();
-    this.#events.trigger();
-  }
-
   /** Asks for everything anew. */
   refresh(): void {
-    for (const repeater of [this.#status, this.#metrics, this.#failovers]) repeater.trigger();
+    for (const repeater of [this.#status, this.#metrics]) repeater.trigger();
   }
 
   /** Begins anew, with another token or none. */
   restart(): void {
     this.#setLink({ kind: 'connecting' });
     this.#streaming.abort();
-    this.refresh();
   }
 
   #repeat(intervalMs: number, isPaused: () => boolean, read: () => Promise<void>): Repeater {
@@ -105,10 +99,6 @@ export class NodeFeed {
     this.#listener.onLook({ atMs: Date.now(), scrape });
   }
 
-  async #readFailovers(): Promise<void> {
-    this.#listener.onFailovers(await this.#client.failovers());
-  }
-
   /** Returns when the stream has ended. */
   async #follow(): Promise<void> {
     this.#streaming = new AbortController();
@@ -124,7 +114,6 @@ export class NodeFeed {
   #onEvent(event: NodeEvent): void {
     this.#listener.onEvent(event);
     this.#status.trigger();
-    if (event.kind === 'activation') this.#failovers.trigger();
   }
 
   #fail(error: unknown): void {
@@ -135,7 +124,7 @@ export class NodeFeed {
     }
     // Refusals of one request leave the others alone.
     if (error instanceof RefusedError) return;
-    this.#setLink({ kind: 'lost', reason: error instanceof Error ? error.message : String(error) });
+    this.#setLink({ kind: 'lost', reason: errorText(error) });
     this.#streaming.abort();
   }
 

@@ -1,4 +1,4 @@
-import { byId, element } from './dom.ts';
+import { byId, element } from './common/dom.ts';
 import { type Shortcut, shortcutOf } from './shortcut.ts';
 
 const KEY = 'raftwall.shortcuts';

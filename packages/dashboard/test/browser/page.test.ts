@@ -1,47 +1,17 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { Browser, Locator, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import type { Locator, Page } from 'playwright-core';
+import { describe, expect, it } from 'vitest';
 import { sampleFlow } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { plannedStatus } from '../../../admin-api/test/fixtures/planned-status.ts';
 import { bySize } from '../../../raft-ts/test/size.ts';
-import { PageServer, wellStatus } from '../support/page-server.ts';
-import {
-  launchBrowser,
-  skipToNextPoll,
-  WatchedPage,
-  type WatchOptions,
-} from '../support/watched-page.ts';
+import { wellStatus } from '../support/page-server.ts';
+import { browser, open, server, textOf, usePages } from '../support/page-suite.ts';
+import { eventAt, night } from '../support/scenes.ts';
+import { skipToNextPoll } from '../support/watched-page.ts';
 
-let browser: Browser;
-let server: PageServer;
-const opened: WatchedPage[] = [];
-
-beforeAll(async () => {
-  browser = await launchBrowser();
-});
-
-afterAll(() => browser.close());
-
-beforeEach(async () => {
-  server = await PageServer.start();
-});
-
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(({ page }) => page.close()));
-  await server.stop();
-});
-
-async function open(options?: WatchOptions): Promise<WatchedPage> {
-  const watched = await WatchedPage.open(browser, server.origin, options);
-  opened.push(watched);
-  return watched;
-}
-
-const textOf = async (page: Page, selector: string) =>
-  (await page.locator(selector).textContent()) ?? '';
+usePages();
 
 /** What has the focus: an id, or the text. */
 const focused = (page: Page) =>
@@ -51,20 +21,22 @@ const focused = (page: Page) =>
   });
 
 describe('what the page shows', () => {
-  it('the cluster, in words and in a picture, and changes as they come', async () => {
+  it('the cluster, and changes as they come', async () => {
     const { page, faults } = await open();
     expect(await textOf(page, '#verdict strong')).toBe(
       'fw1 carries the traffic. fw2 and fw3 can take over. Sessions would survive a failure now.',
     );
-    expect(await page.locator('#picture svg').getAttribute('aria-label')).toBe(
-      '3 members. fw1 is the leader. Traffic passes through fw1. All are reachable.',
-    );
     const [first, second, third] = wellStatus('fw2').members;
-    const dead = { reachable: false, connectionError: '<i>refused</i>', lastContactMs: 12_000 };
+    const dead = {
+      reachable: false,
+      state: 'unknown',
+      connectionError: '<i>refused</i>',
+      lastContactMs: 12_000,
+    };
     server.node.current = wellStatus('fw2', {
       members: [{ ...first!, version: '0.2.0' }, second!, { ...third!, ...dead }],
     });
-    await page.locator('#members tr[data-member=fw2][data-state=active]').waitFor();
+    await page.locator('[data-firewall=fw2][data-state="carries the traffic"]').waitFor();
     expect(await page.locator('#verdict').getAttribute('data-tone')).toBe('bad');
     expect(await textOf(page, 'tr[data-member=fw1] [data-label=Version]')).toBe('0.2.0');
     const lost = '[data-problem=member-unreachable]';
@@ -82,19 +54,18 @@ describe('what the page shows', () => {
 
   it('what passes each firewall, in a routed cluster only', async () => {
     const { page, faults } = await open({ skipsTime: true });
-    expect(await textOf(page, '#traffic')).toBe('');
+    expect(await textOf(page, '#firewalls')).not.toContain('TCP flows');
     const traffic = { forwards: true, packetsPerSecond: 12_000, tcpFlows: 70 };
     const members = wellStatus('fw1').members.map((it) =>
       it.id === 'fw3' ? it : { ...it, traffic },
     );
     server.node.current = { ...wellStatus('fw1', { members }), routed: true };
     await skipToNextPoll(page);
-    await page.locator('tr[data-member=fw2][data-state="standby, forwarding"]').waitFor();
-    expect(await page.locator('#traffic tbody tr').allTextContents()).toEqual([
-      'fw1yes12,00070',
-      'fw2yes12,00070',
-      'fw3unknown––',
-    ]);
+    await page.locator('[data-firewall=fw2][data-state="carries traffic"]').waitFor();
+    expect(await textOf(page, '[data-firewall=fw2] .card-facts')).toBe(
+      'BACKUP · 12,000 packets/s · 70 TCP flows',
+    );
+    expect(await textOf(page, '[data-firewall=fw3] .card-facts')).toBe('BACKUP');
     const owners = [
       { id: 'fw1', buckets: 90, share: 0.75 },
       { id: 'fw2', buckets: 30, share: 0.25 },
@@ -105,28 +76,29 @@ describe('what the page shows', () => {
     };
     await skipToNextPoll(page);
     await expect
-      .poll(() => page.locator('#traffic td[data-label^=Steering]').allTextContents())
-      .toEqual(['75', '25', '0']);
+      .poll(() => textOf(page, '#firewalls'))
+      .toMatch(/share 75 %.*share 25 %.*share 0 %/);
     expect(faults).toEqual([]);
   });
 
-  it('events as they happen, and the history with its times', async () => {
+  it('markup and control characters in an event stay text', async () => {
+    const text = '<img src=x><b>&amp;</b>\u001b[2J\0\r\u009b\u202e';
+    const shown = String.raw`<img src=x><b>&amp;</b>\u{1b}[2J\u{0}\u{d}\u{9b}\u{202e}`;
+    server.events = [eventAt(12, { node: text, kind: text, message: text, sample: [text] })];
+    server.warnings = [text];
     const { page, faults } = await open();
+    expect(await textOf(page, '#timeline [data-kind]')).toBe(`03:12:00${shown}○${shown.repeat(3)}`);
+    expect(await textOf(page, '#timeline .day')).toBe('Friday, 2026-01-02');
+    expect(await textOf(page, '#timeline-warnings')).toContain(shown);
     await expect.poll(() => server.node.listeners.size).toBe(1);
-    const message = '<b>fw1</b> is the active node';
-    server.node.emit({ atMs: 0, kind: 'activation', message, details: { epoch: 2, index: 7 } });
-    await page.getByText('<b>fw1</b> is the active node').waitFor();
-    await page.locator('#failovers tr', { hasText: '03:04:05' }).waitFor();
-    const rows = await page.locator('#failovers tr').allInnerTexts();
-    expect(rows.map((row) => row.replaceAll(/\s+/g, ' '))).toEqual([
-      '2026-01-02 03:04:05 fw2 → fw1 240 ms fw2 became unreachable.',
-      'unknown fw2 – The cause was not recorded.',
-    ]);
+    server.node.emit({ atMs: 0, kind: 'activation', message: text, details: { node: text } });
+    expect(await textOf(page, '#node-events .message')).toBe(`${shown} node=${shown}`);
+    expect(await page.locator('main img').count()).toBe(0);
     expect(faults).toEqual([]);
   });
 
-  it('charts that have drawn something', async () => {
-    const { page, faults } = await open();
+  it('charts that have drawn something', { tags: ['long'] }, async () => {
+    const { page, faults } = await open({ view: 'raft' });
     await expect.poll(() => page.locator('figure b').allInnerTexts()).toContain('2');
     const drawn = await page.locator('figure canvas').evaluateAll((canvases) =>
       canvases.map((canvas) => {
@@ -155,8 +127,8 @@ describe('charts', () => {
     server.node.recentEvents = () => [
       { atMs: Date.now() - 500_000, kind: 'vrrp', message: 'long ago', details: {} },
     ];
-    const { page } = await open();
-    await expect.poll(() => textOf(page, '#timeline')).toContain('long ago');
+    const { page } = await open({ view: 'raft' });
+    await expect.poll(() => textOf(page, '#node-events')).toContain('long ago');
     await expect
       .poll(() => linePixels(page.locator('figure', { hasText: 'Commit latency' })))
       .toBeGreaterThan(150);
@@ -165,7 +137,7 @@ describe('charts', () => {
   it('a latency that is known of single moments only is a dot, and then a line', {
     tags: ['long'],
   }, async () => {
-    const { page } = await open({ skipsTime: true });
+    const { page } = await open({ view: 'raft', skipsTime: true });
     const latency = page.locator('figure', { hasText: 'Commit latency' });
     const value = latency.locator('b').first();
     await expect.poll(() => page.locator('figure b').allInnerTexts()).toContain('2');
@@ -188,7 +160,11 @@ describe('charts', () => {
     '%d pixels wide: captions are of one height, whatever they say',
     { tags: ['long'] },
     async (width) => {
-      const { page } = await open({ viewport: { width, height: 900 }, skipsTime: true });
+      const { page } = await open({
+        view: 'raft',
+        viewport: { width, height: 900 },
+        skipsTime: true,
+      });
       await expect.poll(() => page.locator('figure b').allInnerTexts()).toContain('2');
       server.commitAfter(0.123);
       await skipToNextPoll(page);
@@ -227,23 +203,8 @@ it('V5 shows planned work in place of its problems', async () => {
 });
 
 describe('flows', () => {
-  it('return to the first page when the cursor has expired, whatever the message is', {
-    tags: ['long'],
-  }, async () => {
-    const { page } = await open();
-    const count = () => textOf(page, '#flow-count');
-    await expect.poll(count).toBe('1–50');
-    await page.locator('#page-next').click();
-    await expect.poll(count).toBe('51–100');
-    const search = server.node.flowPage.bind(server.node);
-    const refusal = Object.assign(new Error('Any text.'), { code: 'bad-request' });
-    server.node.flowPage = (query, cursor, limit) =>
-      cursor === 0 ? search(query, cursor, limit) : Promise.reject(refusal);
-    await expect.poll(count).toBe('1–50');
-  });
-
-  it('by pages, with a filter, and never the whole table', async () => {
-    const { page, faults, requests } = await open();
+  it('by pages, with a filter and an explanation, and never the whole table', async () => {
+    const { page, faults, requests } = await open({ view: 'flows' });
     const count = () => textOf(page, '#flow-count');
     await expect.poll(count).toBe('1–50');
     await page.locator('#page-next').click();
@@ -255,8 +216,22 @@ describe('flows', () => {
     await page.locator('#filter').fill('tcp mark=7');
     await expect.poll(count).toBe('1–1');
     expect(await page.locator('#flow-rows tr').count()).toBe(1);
+    const flow = server.node.table[7];
+    const survivor = {
+      flow,
+      survives: true,
+      members: ['fw1', 'fw2'],
+      reason: null,
+      cause: null,
+      remedy: null,
+    };
+    server.node.explained = { matched: 1, flows: [survivor], unanswered: [] };
+    await page.locator('#flow-rows [data-label=To]').click();
+    expect(await textOf(page, '#explanation dl')).toMatch(/^Survives● yesIn kernelfw1 and fw2/);
+    expect(server.node.explainQueries).toMatchObject([{ key: flow.key }]);
+    await page.keyboard.press('Escape');
     await page.locator('#filter').fill('tcp nonsense');
-    await expect.poll(() => textOf(page, '#filter-fault')).toMatch(/“nonsense” is not understood/);
+    await expect.poll(() => textOf(page, '#filter-fault')).toMatch(/“nonsense” is not an address/);
     const listings = requests.filter((path) => path.startsWith('/v1/flows'));
     for (const path of listings) {
       const query = new URLSearchParams(path.split('?')[1]);
@@ -266,39 +241,8 @@ describe('flows', () => {
     expect(faults).toEqual([]);
   });
 
-  it('one search at a time, and no word of a node that is busy for a moment', {
-    tags: ['long'],
-  }, async () => {
-    const { page } = await open();
-    await expect.poll(() => textOf(page, '#flow-count')).toBe('1–50');
-    const { node } = server;
-    const search = node.flowPage.bind(node);
-    const lists = { running: 0, atOnce: 0, refused: 0 };
-    node.flowPage = async (query, cursor, limit) => {
-      if (limit > 50) return search(query, cursor, limit);
-      lists.running += 1;
-      lists.atOnce = Math.max(lists.atOnce, lists.running);
-      await sleep(300);
-      lists.running -= 1;
-      if (query.mark !== 7 || lists.refused === 1) return search(query, cursor, limit);
-      lists.refused += 1;
-      throw Object.assign(new Error('4 listings of flows run already'), { code: 'busy' });
-    };
-    await page.locator('#live-button').click();
-    await page.locator('#filter').pressSequentially('tcp mark=7');
-    await expect.poll(() => lists.refused).toBe(1);
-    const faults = new Set<string>();
-    const count = async () => {
-      faults.add(await textOf(page, '#filter-fault'));
-      return textOf(page, '#flow-count');
-    };
-    await expect.poll(count).toBe('1–1');
-    expect([...faults]).toEqual(['']);
-    expect(lists.atOnce).toBe(1);
-  });
-
   it('live, or held', async () => {
-    const { page } = await open({ skipsTime: true });
+    const { page } = await open({ view: 'flows', skipsTime: true });
     await expect.poll(() => textOf(page, '#flow-count')).toBe('1–50');
     server.node.table = [sampleFlow({ node: 'fw9' })];
     await skipToNextPoll(page);
@@ -341,14 +285,16 @@ describe('where tokens are wanted', () => {
     const page = await browser.newPage();
     await page.goto(server.origin);
     await page.locator('#token-dialog[open]').waitFor();
-    expect(await page.locator('#members tr').count()).toBe(0);
+    expect(await page.locator('[data-firewall]').count()).toBe(0);
     await page.locator('#token').fill('wrong');
     await page.keyboard.press('Enter');
     await page.getByText('The token is not valid.').waitFor();
     await page.locator('#token').fill('secret');
     await page.keyboard.press('Enter');
-    await page.locator('#members tr').first().waitFor();
+    await page.locator('[data-firewall]').first().waitFor();
     expect(await page.locator('#token-dialog[open]').count()).toBe(0);
+    await page.locator('#timeline li').waitFor();
+    await page.keyboard.press('2');
     await page.locator('#flow-rows tr', { hasText: 'ESTABLISHED' }).first().waitFor();
     await expect.poll(() => server.node.listeners.size).toBe(1);
     const kept = await page.evaluate(() => [
@@ -358,7 +304,7 @@ describe('where tokens are wanted', () => {
     expect(kept[0]).toEqual(['secret']);
     expect(kept[1]).not.toContain('secret');
     await page.reload();
-    await page.locator('#members tr').first().waitFor();
+    await page.locator('#flow-rows tr').first().waitFor();
     await page.locator('#token-button').click();
     await page.locator('#token-dialog[open]').waitFor();
     expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
@@ -369,28 +315,31 @@ describe('where tokens are wanted', () => {
 
 describe('by keyboard', () => {
   it('the focus goes through the page in the order of reading', async () => {
-    const { page } = await open();
+    const { page } = await open({ view: 'flows' });
     await page.locator('#page-next').and(page.locator(':enabled')).waitFor();
     const order: string[] = [];
-    for (let step = 0; step < 14; step += 1) {
+    for (let step = 0; step < 10; step += 1) {
       await page.keyboard.press('Tab');
       order.push(await focused(page));
     }
     expect(order).toEqual([
-      'Skip to the cluster',
-      ...['Cluster', 'Rates', 'Events', 'Flows'],
-      ...['theme-button', 'help-button'],
-      'Members',
-      ...['timeline', 'Failovers'],
-      ...['filter', 'live-button', 'page-next'],
-      'List of flows',
+      'Skip to the content',
+      'overview-link',
+      'flows-link',
+      'raft-link',
+      'filter',
+      'theme-button',
+      'help-button',
+      'live-button',
+      'page-next',
+      'Explain',
     ]);
   });
 
-  it('shortcuts: sections, filter, theme, and their list under ?, which gives the focus back', async () => {
+  it('shortcuts: views, filter, theme, and their list under ?, which gives the focus back', async () => {
     const { page } = await open();
-    await page.keyboard.press('4');
-    expect(await focused(page)).toBe('flows');
+    await page.keyboard.press('2');
+    expect(await focused(page)).toBe('flows-view');
     await page.keyboard.press('/');
     expect(await focused(page)).toBe('filter');
     await page.keyboard.type('t4?');
@@ -399,7 +348,7 @@ describe('by keyboard', () => {
     await page.locator('#help-button').focus();
     await page.keyboard.press('?');
     expect(await page.locator('#help[open] kbd').allInnerTexts()).toEqual([
-      ...['1', '2', '3', '4', '/', 'l', 'n', 'p', 't', '?'],
+      ...['1', '2', '3', '/', 'l', 'n', 'p', 't', '?'],
     ]);
     await page.locator('#shortcuts-on').uncheck();
     await page.keyboard.press('Escape');
@@ -408,7 +357,7 @@ describe('by keyboard', () => {
     expect(await focused(page)).toBe('help-button');
   });
 
-  it('the skip link leads to the cluster', { tags: ['long'] }, async () => {
+  it('the skip link leads to the content', { tags: ['long'] }, async () => {
     const { page } = await open();
     await page.keyboard.press('Tab');
     await page.keyboard.press('Enter');
@@ -436,39 +385,19 @@ describe('themes', () => {
   const schemes = bySize<('light' | 'dark')[]>({ gate: ['light'], long: ['light', 'dark'] });
 
   it.each(schemes)('%s: axe-core finds nothing wrong', async (colorScheme) => {
+    server.events = night;
     const watched = await open({ colorScheme });
     const { page } = watched;
-    await page.locator('#flow-rows tr', { hasText: 'ESTABLISHED' }).first().waitFor();
-    await page.locator('#talkers li').first().waitFor();
+    await page.locator('#timeline samp').waitFor();
     expect(await watched.accessibilityFaults()).toEqual([]);
     const members = wellStatus().members.map((it) => ({ ...it, reachable: false, ready: false }));
     server.node.current = wellStatus('fw1', { quorum: false, leader: null, members });
     await page.locator('#verdict[data-tone=bad]').waitFor();
     expect(await watched.accessibilityFaults()).toEqual([]);
+    await page.keyboard.press('3');
+    await page.locator('figure').first().waitFor();
+    expect(await watched.accessibilityFaults()).toEqual([]);
     await page.keyboard.press('?');
     expect(await watched.accessibilityFaults()).toEqual([]);
-  });
-
-  it('narrow: nothing is wider than the window, and no table scrolls sideways', {
-    tags: ['long'],
-  }, async () => {
-    const original = {
-      src: '2001:db8:1111:2222:3333:4444:5555:6666',
-      dst: '2001:db8::2',
-      sport: 40000,
-      dport: 443,
-    };
-    server.node.table.unshift(sampleFlow({ original }));
-    const watched = await open({ viewport: { width: 390, height: 800 } });
-    const { page } = watched;
-    await page.locator('#flow-rows tr', { hasText: '2001:db8' }).waitFor();
-    await page.locator('#failovers tr', { hasText: 'unreachable' }).waitFor();
-    const overflows = await page
-      .locator('.scroll')
-      .evaluateAll((places) => places.map((it) => it.scrollWidth - it.clientWidth));
-    expect(overflows).toEqual([0, 0, 0, 0]);
-    expect(await watched.accessibilityFaults()).toEqual([]);
-    const width = await page.evaluate(() => document.documentElement.scrollWidth);
-    expect(width).toBeLessThanOrEqual(390);
   });
 });

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AdminApi, NodeRegistry } from '@raftwall/admin-api';
-import type { NodeStatus } from '@raftwall/admin-api/client';
+import type { NodeStatus, TimelineEvent } from '@raftwall/admin-api/client';
 import {
   FakeNode,
   freshProof,
@@ -17,6 +17,8 @@ import { dashboardFiles } from '../../src/index.ts';
 export class PageServer {
   readonly node: FakeNode;
   history = [];
+  events: TimelineEvent[] = [];
+  warnings: string[] = [];
   /** Metrics of the node. */
   readonly #registry = new NodeRegistry().registry;
   readonly #directory: string;
@@ -76,6 +78,11 @@ export class PageServer {
         logger: null,
         share: unlimitedShare(),
         charts: { samples: () => this.history },
+        timeline: async ({ untilMs = Number.POSITIVE_INFINITY, limit }) => {
+          const events = this.events.filter(({ atMs }) => atMs <= untilMs);
+          const truncated = events.length > limit;
+          return { events: events.slice(-limit), truncated, members: [], warnings: this.warnings };
+        },
       },
     );
   }

@@ -35,6 +35,7 @@ export function launchBrowser(executablePath = CHROMIUM): Promise<Browser> {
 }
 
 export interface WatchOptions {
+  readonly view?: 'flows' | 'raft';
   readonly colorScheme?: 'light' | 'dark';
   readonly viewport?: { readonly width: number; readonly height: number };
   /** Allows `skipToNextPoll`. */
@@ -72,6 +73,7 @@ export class WatchedPage {
     browser: Browser,
     origin: string,
     {
+      view,
       colorScheme = 'light',
       viewport = { width: 1280, height: 900 },
       skipsTime = false,
@@ -85,9 +87,24 @@ export class WatchedPage {
         console.error(`content security policy: ${event.violatedDirective} ${event.blockedURI}`);
       });
     });
-    await page.goto(`${origin}/`);
-    await page.locator('#members tr').first().waitFor();
+    await page.goto(view ? `${origin}/#${view}` : origin);
+    await page.locator('[data-firewall]').first().waitFor({ state: 'attached' });
     return watched;
+  }
+
+  /** The visible elements that leave the window sideways, or are narrower than their content. */
+  cutOff(): Promise<string[]> {
+    return this.page.evaluate(() => {
+      const isForReaders = (it: Element | null): boolean =>
+        it !== null && (getComputedStyle(it).clipPath !== 'none' || isForReaders(it.parentElement));
+      const isCut = (it: Element): boolean => {
+        const { left, right } = it.getBoundingClientRect();
+        return left < 0 || right > innerWidth || it.scrollWidth > it.clientWidth + 1;
+      };
+      return [...document.querySelectorAll('body, body :not(.plot *)')]
+        .filter((it) => it.checkVisibility() && isCut(it) && !isForReaders(it))
+        .map((it) => it.outerHTML.slice(0, 80));
+    });
   }
 
   /** What axe-core finds wrong, as `rule: elements`. */

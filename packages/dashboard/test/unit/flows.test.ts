@@ -2,14 +2,14 @@ import type { TupleView } from '@raftwall/admin-api/client';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sampleFlow } from '../../../admin-api/test/fixtures/fake-node.ts';
-import { parseFilter } from '../../src/page/flow-filter.ts';
-import { topTalkers } from '../../src/page/top-talkers.ts';
-import { translationText } from '../../src/page/translation.ts';
+import { parseFilter } from '../../src/page/flows/flow-filter.ts';
+import { topTalkers } from '../../src/page/flows/top-talkers.ts';
+import { translationText } from '../../src/page/flows/translation.ts';
 
 describe('the filter', () => {
   it('knows conditions by their looks and by their names', () => {
     expect(parseFilter('  TCP 10.0.0.0/8 :443 SYN_SENT mark=0x10 zone=3 ').query).toEqual({
-      ...{ proto: 'tcp', src: '10.0.0.0/8', dport: 443, state: 'SYN_SENT', mark: 16, zone: 3 },
+      ...{ proto: 'tcp', endpoints: '10.0.0.0/8,443', state: 'SYN_SENT', mark: 16, zone: 3 },
     });
     expect(parseFilter('src=fe80::1 dst=2001:db8::/32 sport=1 proto=gre state=NEW').query).toEqual({
       ...{ src: 'fe80::1', dst: '2001:db8::/32', sport: 1, proto: 'gre', state: 'NEW' },
@@ -17,9 +17,26 @@ describe('the filter', () => {
     expect(parseFilter('').query).toEqual({});
   });
 
+  it.each(['192.0.2.7', '57938', '192.0.2.7:443', '::1', 'FD00::/8', '[2001:db8::7]:443'])(
+    '%s may be at any end',
+    (endpoints) => {
+      expect(parseFilter(endpoints).query).toEqual({ endpoints });
+    },
+  );
+
+  it('has the filters of the command line', () => {
+    expect(parseFilter('nat-port=57938 --reply-src=::1 esp established').query).toEqual({
+      natPort: 57_938,
+      replySrc: '::1',
+      proto: '50',
+      state: 'ESTABLISHED',
+    });
+  });
+
   it.each([
-    ['hello', '“hello” is not understood; give it a key, such as dst=hello'],
+    ['hello', '“hello” is not an address, a port, a protocol or a state'],
     ['port=3', /^port is not a filter; the filters are proto, src/],
+    ['constructor=1', /^constructor is not a filter/],
     ['tcp proto=udp', 'proto is given twice'],
     ['dport=65536', '“65536” is not a valid dport'],
     ['mark=-1', '“-1” is not a valid mark'],

@@ -8,8 +8,8 @@ import {
   listText,
   pluralText,
   remainingText,
-} from '../../src/page/format.ts';
-import { Repeater } from '../../src/page/repeater.ts';
+} from '../../src/page/common/format.ts';
+import { Repeater } from '../../src/page/common/repeater.ts';
 import { shortcutOf } from '../../src/page/shortcut.ts';
 import { TimedTransport } from '../../src/page/timed-transport.ts';
 

@@ -2,8 +2,8 @@ import { NodeRegistry } from '@raftwall/admin-api';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sampleStatus } from '../../../admin-api/test/fixtures/fake-node.ts';
-import { quantileBetween, Scrape } from '../../src/page/metrics-text.ts';
-import { SampleWindow, sampleOf } from '../../src/page/samples.ts';
+import { quantileBetween, Scrape } from '../../src/page/raft/metrics-text.ts';
+import { SampleWindow, sampleOf } from '../../src/page/raft/samples.ts';
 
 const text = (events: number, le: readonly [number, number, number]) => `# HELP x y
 # TYPE raftwall_capture_events_total counter

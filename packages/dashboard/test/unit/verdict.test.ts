@@ -7,10 +7,11 @@ import {
   sampleStatus,
 } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { plannedStatus } from '../../../admin-api/test/fixtures/planned-status.ts';
-import { factsOf } from '../../src/page/facts.ts';
-import { kernelNotes } from '../../src/page/kernel-facts.ts';
-import { memberState, trafficOf } from '../../src/page/member-state.ts';
-import { stateNotes } from '../../src/page/state-notes.ts';
+import { memberState } from '../../src/page/overview/member-state.ts';
+import { survivalOf } from '../../src/page/overview/survival.ts';
+import { factsOf } from '../../src/page/raft/facts.ts';
+import { kernelNotes } from '../../src/page/raft/kernel-facts.ts';
+import { stateNotes } from '../../src/page/raft/state-notes.ts';
 import { verdictOf } from '../../src/page/verdict.ts';
 
 /** The sample with three members that are all well, but for the changes by their names. */
@@ -60,19 +61,19 @@ it('a dead firewall is not shown as carrying the traffic', () => {
   const status = statusWith({ fw1: dead, fw2: dead }, { node: 'fw3', quorum: false, leader: null });
   expect(verdictOf(status).headline).toMatch(/^No reachable firewall carries the traffic\./);
   expect(factsOf(status)[0]).toMatchObject({ value: 'unknown', note: 'last known: fw1' });
-  expect(memberState(status.members[0]!, trafficOf(status)).text).toBe('unknown');
+  expect(memberState(status.members[0]!, status).text).toBe('unreachable');
 });
 
 it('a member has one state, and the worst of them is shown', () => {
   const [member] = statusWith().members;
-  const stateOf = (changes: Partial<MemberStatus>, carriers = ['fw2'], standbys: string[] = []) =>
-    memberState({ ...member!, ...changes }, { carriers, standbys }).text;
-  expect(stateOf({}, ['fw2'], ['fw1'])).toBe('standby, ready');
+  const stateOf = (changes: Partial<MemberStatus>, health = {}) =>
+    memberState({ ...member!, ...changes }, { health }).text;
+  expect(stateOf({}, { standbys: ['fw1'] })).toBe('can take over');
   expect(stateOf({})).toBe('cannot take over');
-  expect(stateOf({ state: 'active' })).toBe('active');
-  expect(stateOf({}, ['fw1'])).toBe('forwarding only');
-  expect(stateOf({ ready: false })).toBe('not ready');
-  expect(stateOf({ witness: true, ready: false })).toBe('witness');
+  expect(stateOf({ ready: false }, { carriers: ['fw1'] })).toBe('carries the traffic');
+  expect(stateOf({}, { planned: [{ kind: 'drain', member: 'fw1' }] })).toBe('drained');
+  expect(stateOf({ trial: true })).toBe('in a trial');
+  expect(stateOf({ witness: true, ready: false })).toBe('reachable');
 });
 
 it('facts say what is wrong by more than colour', () => {
@@ -102,13 +103,11 @@ it('the kernel: what runs, what ran last, and what it refused', () => {
 
 it('shows the share of flows that would survive, and the largest class that would not', () => {
   const status = statusWith({}, { coverage: sampleCoverage() });
-  const fact = {
-    name: 'Would survive',
-    value: '75 %',
-    note: 'of 40 forwarded flows',
+  expect(survivalOf(status)).toEqual({
     tone: 'warning',
-  };
-  expect(factsOf(status)).toContainEqual(fact);
+    value: '75 % would survive',
+    notes: ['30 of 40 sessions are replicated.'],
+  });
   expect(verdictOf(status)).toMatchObject({
     tone: 'bad',
     reasons: [
@@ -170,4 +169,15 @@ it('V5 planned work is one line, and no tile is red', () => {
     },
   ]);
   expect(factsOf(plannedStatus()).filter(({ tone }) => tone === 'bad')).toEqual([]);
+});
+
+it('no share is shown that the verdict does not promise', () => {
+  const unready = { ready: false };
+  const unproven = statusWith({ fw3: { proof: { ...freshProof, state: 'pending' } } });
+  expect(survivalOf(statusWith())).toMatchObject({ tone: 'good', value: '100 % would survive' });
+  expect(survivalOf(unproven).value).toBe('not proven');
+  expect(survivalOf(statusWith({ fw2: unready, fw3: unready })).value).toBe('at risk');
+  expect(survivalOf(statusWith({}, { coverage: null })).value).toBe('unknown');
+  expect(survivalOf(statusWith({}, { trial: true })).value).toBe('in a trial');
+  expect(survivalOf(plannedStatus({ standbys: [] })).tone).toBe('warning');
 });

@@ -1,4 +1,4 @@
-import { element, sign } from './dom.ts';
+import { element, sign } from '../common/dom.ts';
 import type { Fact } from './facts.ts';
 import type { Note } from './kernel-facts.ts';
 
@@ -6,15 +6,13 @@ import type { Note } from './kernel-facts.ts';
 export function factList(facts: readonly Fact[]): HTMLElement[] {
   return facts.map(({ name, value, note, tone }) => {
     const marks = tone === 'plain' ? [] : [sign(tone), ' '];
-    const made = element(
+    return element(
       'div',
       {},
       element('dt', {}, name),
       element('dd', { class: tone }, ...marks, value),
       element('dd', { class: 'note', title: note }, note),
     );
-    made.dataset['fact'] = name.toLowerCase().replace(' ', '-');
-    return made;
   });
 }
 

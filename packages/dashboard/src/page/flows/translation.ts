@@ -1,5 +1,5 @@
 import type { FlowView } from '@raftwall/admin-api/client';
-import { endText } from './format.ts';
+import { endText } from '../common/format.ts';
 
 /** What NAT makes of the ends: the new source, the new destination, or nothing. */
 export function translationText({ original, reply }: FlowView): string {

@@ -1,7 +1,6 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { isShareCertain } from '@raftwall/admin-api/internal/client';
-import { compactText, countText, durationText, percentText } from './format.ts';
-import type { Tone } from './tone.ts';
+import { compactText, countText, durationText } from '../common/format.ts';
+import type { Tone } from '../common/tone.ts';
 
 /** One number or word that is worth a big letter, with what stands below it. */
 export interface Fact {
@@ -37,7 +36,6 @@ function tilesOf(status: NodeStatus): Fact[] {
       note: kernelText(status),
       tone: 'plain',
     },
-    ...coverageFact(status),
     {
       name: 'Kernel lag',
       value: countText(Math.max(0, status.commitIndex - status.kernelIndex)),
@@ -85,19 +83,6 @@ function kernelText({ kernel: { entriesInKernel, entriesMax } }: NodeStatus): st
   if (entriesInKernel === null) return 'in the table';
   const room = entriesMax === null ? '' : ` of ${compactText(entriesMax)}`;
   return `kernel ${compactText(entriesInKernel)}${room}`;
-}
-
-function coverageFact({ coverage, health, trial }: NodeStatus): Fact[] {
-  if (!coverage || trial || health?.trial) return [];
-  const { share, forwarded, hasStandby } = coverage;
-  if (hasStandby && !isShareCertain(health)) {
-    return [{ name: 'Would survive', value: '?', note: 'not proven', tone: 'warning' }];
-  }
-  const note = hasStandby
-    ? `of ${compactText(forwarded)} forwarded flows`
-    : 'no standby can take over';
-  const tone = share === 1 ? 'good' : share === 0 ? 'bad' : 'warning';
-  return [{ name: 'Would survive', value: percentText(share), note, tone }];
 }
 
 function vrrpFact({ vrrp }: NodeStatus): Fact[] {

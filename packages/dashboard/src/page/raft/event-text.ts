@@ -1,16 +1,8 @@
-import type { Tone } from './tone.ts';
-
-/** A line of the timeline: an event of the node. */
-export interface TimelineEntry {
-  /** Wall clock, in milliseconds. */
-  readonly atMs: number;
-  readonly kind: string;
-  readonly message: string;
-  readonly details: Readonly<Record<string, string | number | boolean | null>>;
-}
+import type { NodeEvent } from '@raftwall/admin-api/client';
+import type { Tone } from '../common/tone.ts';
 
 /** How an entry is meant. */
-export function entryTone({ kind, message, details }: TimelineEntry): Tone {
+export function entryTone({ kind, message, details }: NodeEvent): Tone {
   if (kind === 'problem') {
     return 'resolved' in details ? 'good' : details['severity'] === 'error' ? 'bad' : 'warning';
   }
@@ -22,7 +14,7 @@ export function entryTone({ kind, message, details }: TimelineEntry): Tone {
 }
 
 /** Details in one line. */
-export function detailsText({ details }: Pick<TimelineEntry, 'details'>): string {
+export function detailsText({ details }: Pick<NodeEvent, 'details'>): string {
   return Object.entries(details)
     .filter(([, value]) => value !== null)
     .map(([name, value]) => `${name}=${value}`)

@@ -66,3 +66,35 @@ export function endText(address: string, port?: number): string {
   if (port === undefined) return address;
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 }
+
+const weekdays = new Intl.DateTimeFormat('en', { weekday: 'long' });
+
+/** Local date, `Friday, 2026-01-02`. */
+export function dayText(atMs: number): string {
+  return `${weekdays.format(atMs)}, ${dateTimeText(atMs).split(' ')[0]}`;
+}
+
+/** `a, b and 7 more`. */
+export function shortListText(names: readonly string[], max: number): string {
+  const shown = names.slice(0, max).join(', ');
+  return names.length > max ? `${shown} and ${countText(names.length - max)} more` : shown;
+}
+
+export function lastContactText(ageMs: number | null = null): string {
+  return ageMs === null
+    ? 'no contact since startup'
+    : `last contact ${remainingText(ageMs / 1000)} ago`;
+}
+
+/** Without the API's name for the place of a parameter. */
+export function errorText(error: unknown): string {
+  return (error instanceof Error ? error.message : String(error)).replace(/^querystring\//, '');
+}
+
+/** Escapes the characters that are invisible or reorder text. Tabs and line feeds are shown as spaces anyway. */
+export function printable(text: string): string {
+  return text.replaceAll(
+    /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu,
+    (it) => `\\u{${it.codePointAt(0)!.toString(16)}}`,
+  );
+}

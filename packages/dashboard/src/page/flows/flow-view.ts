@@ -1,13 +1,20 @@
 import type { FlowView } from '@raftwall/admin-api/client';
-import { element, row } from './dom.ts';
-import { endText, pluralText, remainingText } from './format.ts';
+import { element, row, wrappable } from '../common/dom.ts';
+import { endText, pluralText, remainingText } from '../common/format.ts';
 import type { Talker, TopTalkers } from './top-talkers.ts';
 import { translationText } from './translation.ts';
 
 /** Rows of the table of flows. */
 export function flowRows(flows: readonly FlowView[]): HTMLTableRowElement[] {
   if (flows.length === 0) {
-    return [row(element('td', { class: 'quiet', colspan: '8' }, 'No flow matches.'))];
+    const check = element(
+      'button',
+      { type: 'button', class: 'link' },
+      'Search the unreplicated flows too',
+    );
+    return [
+      row(element('td', { class: 'prose', colspan: '9' }, 'No replicated flow matches. ', check)),
+    ];
   }
   return flows.map((flow) => {
     const { original, protocol, state, status, timeoutSeconds, zone, mark, node } = flow;
@@ -15,12 +22,25 @@ export function flowRows(flows: readonly FlowView[]): HTMLTableRowElement[] {
     return row(
       protocol,
       state ?? element('span', { class: 'quiet' }, status.includes('ASSURED') ? 'assured' : '–'),
-      element('td', { class: 'mono', 'data-label': 'From' }, endText(original.src, original.sport)),
-      element('td', { class: 'mono', 'data-label': 'To' }, endText(original.dst, original.dport)),
-      element('td', { class: 'mono quiet', 'data-label': 'NAT' }, translationText(flow)),
+      element(
+        'td',
+        { class: 'mono', 'data-label': 'From' },
+        ...wrappable(endText(original.src, original.sport)),
+      ),
+      element(
+        'td',
+        { class: 'mono', 'data-label': 'To' },
+        ...wrappable(endText(original.dst, original.dport)),
+      ),
+      element(
+        'td',
+        { class: 'mono quiet', 'data-label': 'NAT' },
+        ...wrappable(translationText(flow)),
+      ),
       element('td', { class: 'number', 'data-label': 'Timeout' }, remainingText(timeoutSeconds)),
       element('td', { class: 'quiet' }, labels.filter((it) => it !== '').join(' ')),
       node ?? '–',
+      element('button', { type: 'button', class: 'link', 'data-key': flow.key }, 'Explain'),
     );
   });
 }
@@ -40,7 +60,7 @@ function talkerList(title: string, talkers: readonly Talker[]): HTMLElement {
     element(
       'li',
       {},
-      element('span', { class: 'mono' }, name),
+      element('span', { class: 'mono' }, ...wrappable(name)),
       element('meter', {
         max: String(most),
         value: String(flows),

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { countText, durationText } from './format.ts';
+import { countText, durationText } from '../common/format.ts';
 
 /** A name and what there is to say of it. */
 export interface Note {

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { countText } from './format.ts';
+import { countText } from '../common/format.ts';
 import type { Note } from './kernel-facts.ts';
 
 /** The cluster settings, the replicated sets, the spare links and the restore at the last boot. */

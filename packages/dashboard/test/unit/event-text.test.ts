@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { detailsText, entryTone } from '../../src/page/timeline-entry.ts';
+import { detailsText, entryTone } from '../../src/page/raft/event-text.ts';
 
 it('entries are marked by what they mean, with details in one line', () => {
   const tone = (kind: string, details = {}, message = '') =>

@@ -1,6 +1,6 @@
 import uPlot from 'uplot';
-import { element } from './dom.ts';
-import { compactText, durationText } from './format.ts';
+import { element } from '../common/dom.ts';
+import { compactText, durationText } from '../common/format.ts';
 import type { Sample, SampleWindow } from './samples.ts';
 
 interface Line {

@@ -1,3 +1,4 @@
+import { printable } from './format.ts';
 import { SIGNS, type Tone } from './tone.ts';
 
 type Child = Node | string;
@@ -18,19 +19,7 @@ export function element<K extends keyof HTMLElementTagNameMap>(
 ): HTMLElementTagNameMap[K] {
   const made = document.createElement(name);
   for (const [key, value] of Object.entries(attributes)) made.setAttribute(key, value);
-  made.append(...children);
-  return made;
-}
-
-/** Makes an SVG element. */
-export function shape<K extends keyof SVGElementTagNameMap>(
-  name: K,
-  attributes: Attributes = {},
-  ...children: readonly Child[]
-): SVGElementTagNameMap[K] {
-  const made = document.createElementNS('http://www.w3.org/2000/svg', name);
-  for (const [key, value] of Object.entries(attributes)) made.setAttribute(key, value);
-  made.append(...children);
+  made.append(...children.map((it) => (typeof it === 'string' ? printable(it) : it)));
   return made;
 }
 
@@ -52,21 +41,14 @@ export function sign(tone: Tone): HTMLSpanElement {
   return element('span', { class: `sign ${tone}`, 'aria-hidden': 'true' }, SIGNS[tone]);
 }
 
-/** Replaces what a place shows, but only when what it is made from has changed: focus and selection stay. */
-export class Place<T> {
-  readonly #holder: Element;
-  readonly #render: (model: T) => readonly Child[];
-  #shown = '';
+/** Text between backticks is a command. */
+export function withCode(text: string): (string | HTMLElement)[] {
+  return text.split('`').map((it, at) => (at % 2 === 0 ? it : element('code', {}, it)));
+}
 
-  constructor(holder: Element, render: (model: T) => readonly Child[]) {
-    this.#holder = holder;
-    this.#render = render;
-  }
-
-  show(model: T): void {
-    const text = JSON.stringify(model);
-    if (text === this.#shown) return;
-    this.#shown = text;
-    this.#holder.replaceChildren(...this.#render(model));
-  }
+/** Lets a long address wrap before a colon, and not inside a number. */
+export function wrappable(text: string): Child[] {
+  return text
+    .split(/(?<!:)(?=:)/)
+    .flatMap((part, at) => (at === 0 ? [part] : [element('wbr'), part]));
 }

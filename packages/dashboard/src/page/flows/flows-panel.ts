@@ -4,11 +4,12 @@ import {
   type FlowView,
   RefusedError,
 } from '@raftwall/admin-api/client';
-import { byId, Place } from './dom.ts';
+import { byId } from '../common/dom.ts';
+import { countText, errorText } from '../common/format.ts';
+import { Place } from '../common/place.ts';
+import { Repeater } from '../common/repeater.ts';
 import { parseFilter } from './flow-filter.ts';
 import { flowRows, talkerLists } from './flow-view.ts';
-import { countText } from './format.ts';
-import { Repeater } from './repeater.ts';
 import { type TopTalkers, topTalkers } from './top-talkers.ts';
 
 const PAGE_FLOWS = 50;
@@ -20,6 +21,13 @@ const TALKERS = 5;
 /** Many pages may ask at once: only who gets nothing for so long need hear of it. */
 const BUSY_MS = 10_000;
 const FIRST = 'start';
+
+interface FlowsPanelOptions {
+  /** While the list is out of view, or cannot be read. */
+  readonly isPaused: () => boolean;
+  readonly onSearch: () => void;
+  readonly explain: (query: FlowQuery) => void;
+}
 
 /** One page of the flows at a time, and who has the most of them. */
 export class FlowsPanel {
@@ -35,7 +43,8 @@ export class FlowsPanel {
   readonly #live = byId('live-button', HTMLButtonElement);
   readonly #listing: Repeater;
   readonly #sampling: Repeater;
-  #query: FlowQuery = {};
+  /** null while the search field has an error. */
+  #query: FlowQuery | null = {};
   /** Where the pages up to the shown one begin. */
   #cursors: readonly string[] = [FIRST];
   #nextCursor: string | null = null;
@@ -43,20 +52,27 @@ export class FlowsPanel {
   #isStale = false;
   #busySinceMs: number | null = null;
 
-  /** @param isPaused while nobody can see or ask anything */
-  constructor(client: AdminClient, isPaused: () => boolean) {
+  constructor(client: AdminClient, { isPaused, onSearch, explain }: FlowsPanelOptions) {
     this.#client = client;
-    const isIdle = () => isPaused() || !this.isLive;
-    const isHeld = () => isPaused() || !(this.isLive || this.#isStale);
+    const isIdle = () => isPaused() || this.#query === null || !this.isLive;
+    const isHeld = () => isPaused() || this.#query === null || !(this.isLive || this.#isStale);
     this.#listing = new Repeater({ intervalMs: LIST_INTERVAL_MS, isPaused: isHeld }, () =>
       this.#guard(this.#list()),
     );
     this.#sampling = new Repeater({ intervalMs: SAMPLE_INTERVAL_MS, isPaused: isIdle }, () =>
       this.#guard(this.#sample()),
     );
-    this.#filter.addEventListener('input', () => this.#readFilter());
+    this.#filter.addEventListener('input', () => {
+      this.#readFilter();
+      onSearch();
+    });
     byId('filter-form', HTMLFormElement).addEventListener('submit', (event) => {
       event.preventDefault();
+      onSearch();
+    });
+    byId('flow-rows', HTMLElement).addEventListener('click', ({ target }) => {
+      const query = target instanceof Element ? this.#queryAt(target) : null;
+      if (query !== null) explain(query);
     });
     this.#next.addEventListener('click', () => this.turnPage(1));
     this.#before.addEventListener('click', () => this.turnPage(-1));
@@ -67,7 +83,7 @@ export class FlowsPanel {
     return this.#live.getAttribute('aria-pressed') === 'true';
   }
 
-  start(): void {
+  refresh(): void {
     this.#listing.trigger();
     this.#sampling.trigger();
   }
@@ -95,11 +111,19 @@ export class FlowsPanel {
     this.#listing.trigger();
   }
 
+  /** The flows that a click asks about. A click that ends a selection of text asks about none. */
+  #queryAt(target: Element): FlowQuery | null {
+    const isButton = target instanceof HTMLButtonElement;
+    if (!isButton && getSelection()?.isCollapsed === false) return null;
+    const key = target.closest('tr')?.querySelector('button')?.dataset['key'];
+    if (key !== undefined) return { key };
+    return isButton ? this.#query : null;
+  }
+
   #readFilter(): void {
     const { query, fault } = parseFilter(this.#filter.value);
     this.#fault.textContent = fault ?? '';
     this.#filter.setAttribute('aria-invalid', String(fault !== null));
-    if (query === null) return;
     this.#query = query;
     this.#cursors = [FIRST];
     this.#listAnew();
@@ -144,14 +168,15 @@ export class FlowsPanel {
   }
 
   async #guard(reading: Promise<void>): Promise<void> {
+    const query = this.#query;
     try {
       await reading;
     } catch (error) {
-      if (!(error instanceof RefusedError) || error.status === 401) return;
+      if (query !== this.#query || !(error instanceof RefusedError) || error.status === 401) return;
       if (error.problem === 'busy' && !this.#isBusyForLong()) return;
       // The filter was accepted for the first page, so it is the cursor, which ends with the run of the daemon.
       if (error.problem === 'bad-request' && this.#cursors.length > 1) this.#cursors = [FIRST];
-      else this.#fault.textContent = error.message;
+      else this.#fault.textContent = errorText(error);
     }
   }
 }
