@@ -22,7 +22,7 @@ export async function usePacketLab<Value>(
   const prepare = async ({ active, cluster }: Lab): Promise<void> => {
     await Promise.all(cluster.firewalls.map((it) => addDevices(it, it === active)));
     source = new AskedProcess('packets-process.js', [plan.virtualRight], active.namespace.name);
-    await source.ask({ kind: 'run', loads: [], seconds: 0 });
+    await source.ask({ kind: 'run', loads: [{ kind: 'dns', perSecond: 1 }], seconds: 0 });
   };
   const cluster = { ...options.cluster, rules: { extra } };
   try {
