@@ -82,7 +82,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addMetricsRoutes(app, dependencies);
   addStatusRoutes(app, dependencies);
   addFlowRoutes(app, dependencies);
-  addFlowOrderRoutes(app, dependencies);
+  addFlowOrderRoutes(app, dependencies, access);
   addFlowEventRoutes(app, dependencies);
   addActivationRoutes(app, dependencies);
   addVerifyRoutes(app, dependencies);

@@ -8,6 +8,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
     'watch',
     'doctor',
     'verify',
+    'events',
     'failovers',
     'activations',
     'bugreport',

@@ -24,6 +24,7 @@ import { makeReplicator, makeWitness } from './wiring/member.ts';
 import { OperatorParts } from './wiring/operator.ts';
 import { openRaft, openTransport } from './wiring/raft.ts';
 import { makeCheckpointer, openStorage } from './wiring/storage.ts';
+import { TimelineParts } from './wiring/timeline.ts';
 import type { Wiring } from './wiring/wiring.ts';
 
 /**
@@ -43,7 +44,7 @@ export async function startNode(
     await node.start();
     return node;
   } catch (error) {
-    await node.stopParts();
+    await node.abortStart(error);
     throw error;
   }
 }
@@ -79,6 +80,7 @@ class WiredNode implements RunningNode {
         endSeconds: metrics.certificates.endSeconds,
       }),
       joinGate: new JoinGate(config, file),
+      timeline: new TimelineParts(basics.config, logger),
       // A member link has no address while it lacks a carrier, as when the other end of its cable is off. The flows must be
       // restored all the same. At the first start, a missing address is more likely an error in the configuration.
       bind: hasStamp(config.node.dataDir) ? freeBind : () => null,
@@ -124,6 +126,8 @@ class WiredNode implements RunningNode {
       host === null
         ? makeWitness(wiring, storage)
         : makeReplicator(wiring, storage, host, disk, later);
+    await wiring.timeline.start(member, host, disk.stamp);
+    wiring.stops.push(() => wiring.timeline.close());
     const checkpointer = makeCheckpointer(wiring, storage, member);
     const stateMachine = new ReplicatedStateMachine(storage.applied, {
       ...storage,
@@ -169,24 +173,32 @@ class WiredNode implements RunningNode {
 
   /** Leaves in order (rule V4). */
   async stop(): Promise<void> {
+    this.#wiring.timeline.noteStop(this.#failure.hasOccurred ? await this.failed : null);
     this.#operator?.healthWatch?.mute();
     if (!this.#failure.hasOccurred) this.#operator?.healthWatch?.announce('stop');
     await this.#running.stop();
     await this.#leave();
     await this.#shared?.sets.settle();
-    await this.stopParts();
+    await this.#stopParts();
   }
 
   async reload(config: DaemonConfig = this.#running.file): Promise<void> {
     await this.#operator?.api?.reloadTokens(config.api.tokensFile);
+    const before = this.#config;
     await this.#running.reload(config);
+    this.#wiring.timeline.noteReload(before);
     this.#shared?.sets.outdated.dismiss();
     this.#operator?.healthWatch?.announce('reload');
     this.#tcp?.setBackupAddresses(backupAddresses(config));
     await this.#wiring.certificates.reload();
   }
 
-  async stopParts(): Promise<void> {
+  async abortStart(error: unknown): Promise<void> {
+    this.#wiring.timeline.noteStop(error);
+    await this.#stopParts();
+  }
+
+  async #stopParts(): Promise<void> {
     for (const stop of this.#wiring.stops.splice(0).reverse()) await stop();
   }
 

@@ -37,8 +37,14 @@ const FailoverSchema = schemaOf<Failover>()(
       }),
       durationMs: Type.Union([Type.Number(), Type.Null()], {
         description:
-          'From then until it was active with all flows. The time that VRRP took to detect a failure is not included. null for a takeover without a quorum.',
+          'From then until it was active with all flows. This is not the outage. null for a takeover without a quorum.',
       }),
+      outageMs: Type.Optional(
+        Type.Union([Type.Number(), Type.Null()], {
+          description:
+            'The longest that traffic can have stopped: from the last sign that the former firewall forwarded, until the new one was MASTER. null if it was not measured, as for a planned move.',
+        }),
+      ),
       cause: Type.Unsafe<Failover['cause']>(
         Type.String({
           description:
@@ -72,7 +78,7 @@ export function addActivationRoutes(app: App, { node }: RouteContext): void {
     {
       schema: {
         summary:
-          'The changes of the active node with time, cause and duration, newest last; needs no quorum',
+          'The changes of the active node with time, cause and outage, newest last; needs no quorum',
         response: { 200: Type.Array(FailoverSchema) },
       },
     },

@@ -1,5 +1,7 @@
 import type { AdminPort, FlowOrder, FlowOrderResult, FlowQuery } from '@raftwall/replicator';
 import { type Static, Type } from '@sinclair/typebox';
+import type { FastifyRequest } from 'fastify';
+import { type Access, requesterOf } from '../access.ts';
 import { ProblemError } from '../problem.ts';
 import type { App } from '../type-provider.ts';
 import { checkConditions, conditions } from './flow-conditions.ts';
@@ -35,9 +37,13 @@ const DeletedSchema = Type.Object({ deleted: Type.Integer(), ...details });
 const MarkedSchema = Type.Object({ marked: Type.Integer(), ...details });
 
 /** The routes that delete and mark flows. */
-export function addFlowOrderRoutes(app: App, { node }: RouteContext): void {
-  const remove = async (query: FlowQuery): Promise<Static<typeof DeletedSchema>> => {
-    const { flows, skipped, unconfirmed } = await carryOut(node, { query });
+export function addFlowOrderRoutes(app: App, { node }: RouteContext, access: Access): void {
+  const remove = async (
+    request: FastifyRequest,
+    query: FlowQuery,
+  ): Promise<Static<typeof DeletedSchema>> => {
+    const by = requesterOf(access, request)?.name;
+    const { flows, skipped, unconfirmed } = await carryOut(node, { query }, by);
     return { deleted: flows, skipped, unconfirmed: [...unconfirmed] };
   };
   const setMark = async (query: FlowQuery, mark: number): Promise<Static<typeof MarkedSchema>> => {
@@ -54,7 +60,7 @@ export function addFlowOrderRoutes(app: App, { node }: RouteContext): void {
         response: { 200: DeletedSchema },
       },
     },
-    async ({ query }) => remove(checkedConditions(query)),
+    async (request) => remove(request, checkedConditions(request.query)),
   );
   app.post(
     '/v1/flows/mark',
@@ -79,7 +85,7 @@ export function addFlowOrderRoutes(app: App, { node }: RouteContext): void {
         response: { 200: DeletedSchema },
       },
     },
-    async ({ params }) => remove(params),
+    async (request) => remove(request, request.params),
   );
   app.post(
     '/v1/flows/:key/mark',
@@ -97,8 +103,8 @@ export function addFlowOrderRoutes(app: App, { node }: RouteContext): void {
 }
 
 /** A key may be that of an unreplicated flow, so it counts as unknown only if no kernel had it. */
-async function carryOut(node: AdminPort, order: FlowOrder): Promise<FlowOrderResult> {
-  const result = await (node.orderFlows?.(order) ?? countOnly(node, order));
+async function carryOut(node: AdminPort, order: FlowOrder, by?: string): Promise<FlowOrderResult> {
+  const result = await (node.orderFlows?.(order, by) ?? countOnly(node, order));
   const { key } = order.query;
   if (key !== undefined && result.flows + result.skipped === 0) await findFlow(node, key);
   return result;

@@ -19,6 +19,7 @@ const ROUTES = [
   '/v1/flows/limit',
   '/v1/activations',
   '/v1/failovers',
+  '/v1/timeline',
   '/v1/config',
   '/v1/verify',
   '/v1/reconcile',

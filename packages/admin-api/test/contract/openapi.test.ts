@@ -27,6 +27,7 @@ const GOOD: Readonly<
   'get /v1/members': {},
   'get /v1/activations': {},
   'get /v1/failovers': {},
+  'get /v1/timeline': {},
   'get /v1/config': {},
   'get /v1/config/history': {},
   'post /v1/config/apply': { payload: { text: 'sets: []' } },

@@ -81,6 +81,7 @@ it('the document names every route with its answers', async () => {
     'get /v1/snapshot 200,default',
     'get /v1/status 200,default',
     'get /v1/survey 200,default',
+    'get /v1/timeline 200,default',
     'get /v1/trial 200,default',
     'get /v1/verify 200,default',
     'post /v1/api-tokens 200,default',

@@ -4,8 +4,8 @@ import type { CommandContext, Run } from '../context.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT, type ExitCode } from '../exit-codes.ts';
 import { jsonText, table } from '../output/table.ts';
+import { durationSeconds } from '../times.ts';
 
-const unitSeconds: Readonly<Record<string, number>> = { '': 1, s: 1, m: 60, h: 3600, d: 86_400 };
 const ttlSecondsMax = 30 * 86_400;
 const prometheusCaFile = '/etc/prometheus/raftwall-ca.pem';
 
@@ -133,12 +133,7 @@ function scrapeConfigOf({ token }: ApiToken, urls: readonly string[]): string {
 
 /** `90`, `15m` or `1h30m`. */
 function secondsOf(text: string): number {
-  const isDuration = /^(\d+|(\d+(\.\d+)?[smhd])+)$/.test(text);
-  const parts = isDuration ? [...text.matchAll(/([\d.]+)([smhd]?)/g)] : [];
-  const seconds = parts.reduce(
-    (sum, [, count, unit]) => sum + Number(count) * unitSeconds[unit!]!,
-    0,
-  );
+  const seconds = /^\d+$/.test(text) ? Number(text) : (durationSeconds(text) ?? 0);
   if (seconds >= 1 && seconds <= ttlSecondsMax) return Math.round(seconds);
   throw new UsageError(`--ttl must be a duration from 1s to 30d, such as 15m or 2h, not ${text}`);
 }

@@ -532,13 +532,13 @@ the traffic is back on the original node
     expect(stderr).toContain('To confirm, add --yes');
   });
 
-  it('failovers lists time, duration and cause', async () => {
+  it('failovers lists time, outage and cause', async () => {
     const time = new Date(node.history[1]!.atMs!).toISOString();
     expect(
       (await raftwall('failovers')).stdout,
-    ).toBe(`TIME                      GROUP    FROM  TO   DURATION  CAUSE
--                         default  -     fw2  -         The cause was not recorded.
-${time}  default  fw2   fw1  240 ms    fw2 became unreachable.
+    ).toBe(`TIME                      GROUP    FROM  TO   OUTAGE       CAUSE
+-                         default  -     fw2  -            The cause was not recorded.
+${time}  default  fw2   fw1  up to 3.3 s  fw2 became unreachable.
 `);
     expect(JSON.parse((await raftwall('failovers', '--json')).stdout)).toEqual(node.history);
   });

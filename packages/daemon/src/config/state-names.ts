@@ -4,6 +4,7 @@ export const setChangesName = 'uncommitted-sets';
 export const stampName = 'last-sync';
 export const tenureName = 'tenure.json';
 export const savedFlowsName = 'saved-flows';
+export const eventsName = 'events';
 export const drainMarkerName = 'drained';
 export const abortMarkerName = 'trial-aborted';
 export const joinMarkerName = 'joining';
@@ -24,6 +25,7 @@ export const stateNames: readonly string[] = [
   drainMarkerName,
   joinMarkerName,
   abortMarkerName,
+  eventsName,
 ];
 
 /** These only add to the log, and scripts for earlier releases leave them behind. The restore of a backup removes them. */
@@ -36,7 +38,7 @@ export const sideFileNames: readonly string[] = [
 
 /** A data directory that has none of these counts as empty. */
 export const memberStateNames: readonly string[] = stateNames.filter(
-  (name) => !sideFileNames.includes(name),
+  (name) => !sideFileNames.includes(name) && name !== eventsName,
 );
 
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */

@@ -16,6 +16,8 @@ export interface BugReportDependencies {
   readonly config: () => DaemonConfig;
   readonly metrics: () => Promise<string>;
   readonly settings: () => unknown;
+  /** This node's stored events, newest first. */
+  readonly timeline: () => unknown;
   readonly rules: () => RulesetTexts | null;
 }
 
@@ -37,6 +39,7 @@ export class BugReport {
       ['settings-history.json', settings],
       ['events.json', () => node.recentEvents()],
       ['failovers.json', () => node.failovers()],
+      ['timeline.json', dependencies.timeline],
       ['host.json', hostFacts],
       ['metrics.txt', metrics],
       ['log.jsonl', recentLog],

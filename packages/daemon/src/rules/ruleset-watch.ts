@@ -20,6 +20,8 @@ export class RulesetWatch {
   texts: RulesetTexts | null = null;
   /** Why `texts` lacks some rules. */
   error: string | null = null;
+  /** By the wall clock: when the changes in the newest listing were first noticed. */
+  changedAtMs = 0;
   readonly #listeners = new Set<() => void>();
   readonly #changes = new NftablesChanges();
   readonly #legacy = new Map([
@@ -97,6 +99,7 @@ export class RulesetWatch {
       if (this.#pending !== null || (isUrgent && error !== null)) this.#dueMs = 0;
       if (this.#hasLegacyChanged(isUrgent)) this.#dueMs = 0;
       if (startMs < this.#dueMs || !(isUrgent || this.#budget.isAvailable)) return;
+      this.changedAtMs = Math.round(Date.now() - (startMs - (this.#pending?.firstMs ?? startMs)));
       this.#pending = null;
       this.#isListing = true;
       await this.#list();

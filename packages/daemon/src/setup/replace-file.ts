@@ -28,6 +28,10 @@ export async function replaceFile(
   } finally {
     await file.close();
   }
-  const directory = await open(dirname(path));
+  await syncDirectory(dirname(path));
+}
+
+export async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path);
   await directory.sync().finally(() => directory.close());
 }

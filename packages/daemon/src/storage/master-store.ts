@@ -2,6 +2,7 @@ import { open, readFile, rename, rm, truncate, writeFile } from 'node:fs/promise
 import { join } from 'node:path';
 import type { Logger, MasterStore, StoredTenures, TenureRecord } from '@raftwall/replicator';
 import { savedFlowsName, tenureName } from '../config/state-names.ts';
+import { syncDirectory } from '../setup/replace-file.ts';
 
 /** Each page follows its length, and the complement of that. Otherwise a damaged length would look like a write that a power cut has torn. */
 const frameHeaderBytes = 8;
@@ -116,9 +117,4 @@ async function writePages(path: string, flag: string, pages: readonly Uint8Array
   } finally {
     await file.close();
   }
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path);
-  await directory.sync().finally(() => directory.close());
 }

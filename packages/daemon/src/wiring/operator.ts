@@ -28,6 +28,7 @@ import { Enrollment } from '../pki/enrollment.ts';
 import type { RunningConfig } from '../settings/running-config.ts';
 import type { SharedState } from '../settings/shared-state.ts';
 import { keepDrained } from '../storage/drain-marker.ts';
+import { ClusterTimeline } from '../timeline/cluster-timeline.ts';
 import type { Member, Wiring } from './wiring.ts';
 
 interface ClusterParts {
@@ -81,12 +82,21 @@ export class OperatorParts {
     const { registry } = metrics;
     const charts = new ChartHistory(registry, () => this.healthWatch?.status ?? null);
     stops.push(async () => charts.stop());
+    const { store } = this.#wiring.timeline;
+    const members = (): string[] => member.parts.consensus.status().members.map(({ id }) => id);
+    const timeline = new ClusterTimeline({
+      store,
+      documents,
+      members,
+      wallClockMs: () => Date.now(),
+    });
     const bugReport = new BugReport({
       node,
       documents,
       config,
       metrics: () => registry.metrics(),
       settings: () => settings.history(),
+      timeline: () => store.recent().sort((a, b) => b.atMs - a.atMs),
       rules: () => this.#host?.ruleset.texts ?? null,
     });
     // As from a service manager: one way to leave.
@@ -101,6 +111,7 @@ export class OperatorParts {
       config: () => writtenConfig(config()),
       ...{ registry, settings, charts },
       bugReport: () => bugReport.collect(),
+      timeline: (query) => timeline.read(query),
       logger,
       trial: () => trial.collect(node.status()),
       shutDown,
@@ -127,7 +138,7 @@ export class OperatorParts {
   }
 
   #makeAdmin({ tcp, documents, shared, running }: ClusterParts, share: LoopShare): Admin {
-    const { certificates, config, joinGate, logger, stops } = this.#wiring;
+    const { certificates, config, joinGate, logger, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
     const probe: FlowProbe = {
       start: (...request) =>
@@ -158,6 +169,7 @@ export class OperatorParts {
     const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
       comparison,
       documents,
+      followsCrash: timeline.runs.followsCrash,
       sharedState: () => ({ ...shared.status, ...joinGate.status }),
       verifySets: (members) => shared.sets.verify(members),
       watchTraffic: judge && ((target, group) => judge.watch(target, group)),
@@ -185,6 +197,7 @@ export class OperatorParts {
         this.enrollment?.poll();
       },
       sendNote: () => tcp.sendNote(),
+      onStatus: (status) => timeline.check(status, admin),
     });
     this.admin = admin;
     this.healthWatch = watch;

@@ -6,6 +6,7 @@ import type { JoinGate } from '../health/members/join-gate.ts';
 import type { NodeCertificates } from '../pki/node-certificates.ts';
 import type { Logger } from '../runtime/logger.ts';
 import type { Seams } from '../seams.ts';
+import type { TimelineParts } from './timeline.ts';
 
 /** What all parts of a node are built with. */
 export interface Wiring {
@@ -18,6 +19,7 @@ export interface Wiring {
   readonly metrics: NodeRegistry;
   readonly certificates: NodeCertificates;
   readonly joinGate: JoinGate;
+  readonly timeline: TimelineParts;
   /** Binds a TCP socket for a listener. With null, the listener binds its own. */
   readonly bind: (address: { host: string; port: number }) => number | null;
   /** Ends the daemon. */

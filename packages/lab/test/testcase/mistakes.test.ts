@@ -393,7 +393,7 @@ test('the history has the time and cause of each move, also after a restart', as
   await untilHealthy(cluster);
   expect((await clientOf(standby).failovers()).slice(0, history.length)).toEqual(history);
   expect((await raftwall(standby, 'failovers')).text).toMatch(
-    /^20\S+Z +default +fw\d +fw\d +\d+ ms +keepalived stopped on fw\d\.$/m,
+    /^20\S+Z +default +fw\d +fw\d +up to [\d.]+ s +keepalived stopped on fw\d\.$/m,
   );
 });
 

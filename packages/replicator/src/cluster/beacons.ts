@@ -29,6 +29,8 @@ export interface Beacon {
 export class Beacons {
   /** By member, as of its last beacon. */
   readonly peers = new Map<string, Peer>();
+  /** Of the last beacon in which another firewall was MASTER. */
+  otherMasterAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #options: BeaconsOptions;
   readonly #context: NodeContext;
   readonly #own: () => Beacon;
@@ -67,6 +69,7 @@ export class Beacons {
     if (!state.member(node)) return;
     const [isMaster, isEligible, replicates, ready = 0, current = 0, weight] = operations;
     const atMs = clock.nowMs();
+    if (isMaster === 1) this.otherMasterAtMs = atMs;
     const beforeMs = this.peers.get(node)?.replicatedAtMs ?? Number.NEGATIVE_INFINITY;
     this.peers.set(node, {
       atMs,

@@ -13,6 +13,9 @@ export interface Takeover {
   readonly cause: string;
   /** Sentences that follow the cause's own. */
   readonly detail?: string | undefined;
+  /** Replaces the cause's own sentence. Releases before 0.5.0 ignore this and the next. */
+  readonly text?: string | undefined;
+  readonly outageMs?: number | undefined;
 }
 
 type TakeoverRow = readonly [
@@ -21,6 +24,8 @@ type TakeoverRow = readonly [
   durationMs: number,
   cause: string,
   detail?: string,
+  text?: string,
+  outageMs?: number,
 ];
 
 /** The body of the notice. @param index of the activation */
@@ -28,12 +33,48 @@ export function encodeTakeover(index: number, takeover: Takeover): Uint8Array {
   return Buffer.from(JSON.stringify([index, ...rowOf(takeover)]));
 }
 
-function rowOf({ from, atMs, durationMs, cause, detail }: Takeover): TakeoverRow {
-  return detail ? [from, atMs, durationMs, cause, detail] : [from, atMs, durationMs, cause];
+function rowOf(takeover: Takeover): TakeoverRow {
+  const { from, atMs, durationMs, cause, detail = '', text = '', outageMs = 0 } = takeover;
+  const first = [from, atMs, durationMs, cause] as const;
+  if (text || outageMs) return [...first, detail, text, outageMs];
+  return detail ? [...first, detail] : first;
 }
 
-function takeoverOf([from, atMs, durationMs, cause, detail]: TakeoverRow): Takeover {
-  return { from, atMs, durationMs, cause, ...(detail && { detail }) };
+function takeoverOf([
+  from,
+  atMs,
+  durationMs,
+  cause,
+  detail,
+  text,
+  outageMs,
+]: TakeoverRow): Takeover {
+  const takeover = { from, atMs, durationMs, cause };
+  return {
+    ...takeover,
+    ...(detail && { detail }),
+    ...(text && { text }),
+    ...(outageMs && { outageMs }),
+  };
+}
+
+/** null if it is malformed. Further fields of a newer release are skipped. */
+function decodeTakeover(body: Uint8Array): { index: number; takeover: Takeover } | null {
+  const isCount = (it: number): boolean => Number.isInteger(it) && it >= 0 && it < 1e15;
+  const fits = (it: unknown, pattern: RegExp): boolean =>
+    typeof it === 'string' && pattern.test(it);
+  try {
+    const [index, ...row] = JSON.parse(Buffer.from(body).toString()) as [number, ...TakeoverRow];
+    const [from, atMs, durationMs, cause, detail = '', text = '', outageMs = 0] = row;
+    const isValid =
+      [index, atMs, durationMs, outageMs].every(isCount) &&
+      fits(from, /^[\w.-]{0,63}$/) &&
+      fits(cause, /^[a-z-]{1,32}$/) &&
+      [detail, text].every((it) => fits(it, /^\P{Cc}{0,500}$/u));
+    return isValid ? { index, takeover: takeoverOf(row) } : null;
+  } catch {
+    return null;
+  }
 }
 
 /** An activation and how the log decided it. */
@@ -55,7 +96,7 @@ const activationsKept = 100;
 export class ActivationLog {
   #decided: DecidedActivation[] = [];
 
-  /** The newest last. */
+  /** The newest last. It is the same array until it changes. */
   get decided(): readonly DecidedActivation[] {
     return this.#decided;
   }
@@ -68,21 +109,15 @@ export class ActivationLog {
   }
 
   note(activation: DecidedActivation): void {
-    this.#decided.push(activation);
-    if (this.#decided.length > activationsKept) this.#decided.shift();
+    this.#decided = [...this.#decided, activation].slice(-activationsKept);
   }
 
   /** Applies a notice. One that is malformed, or for an activation that is no longer kept, changes nothing. */
   noteTakeover(body: Uint8Array): void {
-    const fields =
-      /^\[(\d{1,15}),"([\w.-]{0,63})",(\d{1,15}),(\d{1,15}),"([a-z-]{1,32})"(?:,"([A-Z\d][\w .,:-]{1,200})")?[,\]]/.exec(
-        Buffer.from(body).toString(),
-      );
-    if (fields === null) return;
-    const [, index, from = '', atMs, durationMs, cause = '', detail = ''] = fields;
-    const takeover = takeoverOf([from, Number(atMs), Number(durationMs), cause, detail]);
+    const notice = decodeTakeover(body);
+    if (notice === null) return;
     this.#decided = this.#decided.map((it) =>
-      it.index === Number(index) ? { ...it, takeover } : it,
+      it.index === notice.index ? { ...it, ...notice } : it,
     );
   }
 

@@ -17,18 +17,55 @@ export interface NodeEvent {
   readonly details: Readonly<Record<string, string | number | boolean | null>>;
 }
 
+interface Deleted {
+  readonly flows: number;
+  readonly sample: readonly string[];
+}
+
+/** What an operator or another program has done on this node. The daemon stores it in the timeline. */
+export type Action = { readonly atMs: number } & (
+  | { readonly kind: 'drain' | 'undrain' }
+  | { readonly kind: 'limit'; readonly flowsMax: number }
+  | (Deleted & {
+      readonly kind: 'delete';
+      readonly by: string | null;
+      readonly filter: string;
+      /** Why it has not finished. It may then have deleted more than `flows`. */
+      readonly error: string | null;
+    })
+  | (Deleted & {
+      readonly kind: 'foreign-delete';
+      readonly portId: number;
+      readonly program: string | null;
+      readonly isUndone: boolean;
+    })
+);
+
+/** So many of the deleted flows are named. */
+export const sampleFlowsMax = 3;
+
 const eventsKept = 500;
 
 /** What happened on this node, for people: the newest few hundred, and whoever listens. */
 export class EventLog {
   readonly #events: NodeEvent[] = [];
   readonly #listeners = new Set<(event: NodeEvent) => void>();
+  #onAction: ((action: Action) => void) | null = null;
 
   add(kind: NodeEvent['kind'], message: string, details: NodeEvent['details']): void {
     const event = { atMs: Date.now(), kind, message, details };
     this.#events.push(event);
     if (this.#events.length > eventsKept) this.#events.shift();
     for (const listener of this.#listeners) listener(event);
+  }
+
+  noteAction(action: Action): void {
+    this.#onAction?.(action);
+  }
+
+  /** There is one listener. */
+  onAction(listener: (action: Action) => void): void {
+    this.#onAction = listener;
   }
 
   /** Oldest first. */

@@ -1,9 +1,11 @@
 // For raftwall's own packages. These names may change in any release.
 
 export { parseAddress } from '../flows/address.ts';
+export type { Action } from '../log/event-log.ts';
 export { allBuckets } from '../log/steering-map.ts';
 export type { MoveState, TrafficWatch } from '../operator/admin/drill.ts';
 export { forwardingStandbys } from '../operator/health/facts/traffic.ts';
+export { alarmKey } from '../operator/health/judge/alarms.ts';
 export { isEstablishedTcp } from '../path/hold.ts';
 export type {
   Link,

@@ -1,7 +1,9 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { RefusalError } from '../errors.ts';
 import { sameKey } from '../flows/flow-place.ts';
+import { flowText } from '../flows/flow-text.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
+import { sampleFlowsMax } from '../log/event-log.ts';
 import { visitRows } from '../operator/admin/flow-listing.ts';
 import { type FlowTest, KernelSnapshot } from '../operator/admin/kernel-snapshot.ts';
 import type { GroupResult, StepResult } from '../operator/admin/local-flows.ts';
@@ -33,6 +35,7 @@ export class OrderRun {
   readonly #inCharge: readonly TrafficGroup[];
   readonly #slice: TimeSlice;
   readonly #changed = new Map<TrafficGroup, number>();
+  readonly #sample: string[] = [];
   #skipped = 0;
   #errno = 0;
   #isLogStalled = false;
@@ -53,7 +56,13 @@ export class OrderRun {
     const groups = await Promise.all(this.#inCharge.map((it, at) => this.#commit(it, epochs[at]!)));
     await this.#firewall.restore?.saved.flush();
     this.#requireWhole();
-    return { groups, unreplicated: 0, skipped: this.#skipped, isBehind: false };
+    return {
+      groups,
+      unreplicated: 0,
+      skipped: this.#skipped,
+      sample: this.#sample,
+      isBehind: false,
+    };
   }
 
   /** @throws {RefusalError} If a matching flow may be unchanged, and packets pass this standby. */
@@ -160,6 +169,7 @@ export class OrderRun {
     this.#noteRefusals(verdicts);
     for (const [at, flow] of flows.entries()) {
       if (verdicts[at] !== Verdict.taken) continue;
+      if (this.#sample.length < sampleFlowsMax) this.#sample.push(flowText(flow));
       const group = this.#groupOf(flow);
       this.#changed.set(group, (this.#changed.get(group) ?? 0) + 1);
     }

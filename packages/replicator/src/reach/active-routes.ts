@@ -24,6 +24,8 @@ interface Entry {
   readonly path: Path;
   measured: MeasuredPath | null;
   measuredAtMs: number;
+  /** When it last had both routes. */
+  workedAtMs: number;
   sentAtMs: number;
   /** When a standby first and last routed it differently. */
   disputedSinceMs: number;
@@ -125,7 +127,10 @@ export class ActiveRoutes {
       });
       entry.measured = { id: entry.id, legs: [legOf(0), legOf(1)] };
       entry.measuredAtMs = nowMs;
-      if (lostLegOf(entry.measured.legs) < 0) this.#disputes.settle(entry.id);
+      if (lostLegOf(entry.measured.legs) < 0) {
+        entry.workedAtMs = nowMs;
+        this.#disputes.settle(entry.id);
+      }
       return entry.measured;
     });
   }
@@ -147,7 +152,11 @@ export class ActiveRoutes {
     }
   }
 
-  #noteLoss({ id, path, measured, betterAtMs }: Entry, peer: string, nowMs: number): void {
+  #noteLoss(
+    { id, path, measured, betterAtMs, workedAtMs }: Entry,
+    peer: string,
+    nowMs: number,
+  ): void {
     const lost = measured === null ? -1 : lostLegOf(measured.legs);
     if (lost < 0) return;
     betterAtMs.set(peer, nowMs);
@@ -162,6 +171,7 @@ export class ActiveRoutes {
       interface: link,
       network: route?.network ?? null,
       message: `${this.#node} has no ${name} ${place}, but another firewall has one`,
+      workedAtMs,
       worksOn: [...betterAtMs].filter(([, atMs]) => nowMs - atMs < 2 * roundMs).map(([it]) => it),
     };
     const waitMs = route?.origin === 'dynamic' ? lastingMs.dynamic : lastingMs.static;
@@ -175,6 +185,7 @@ export class ActiveRoutes {
       path,
       measured: null,
       measuredAtMs: 0,
+      workedAtMs: Number.NEGATIVE_INFINITY,
       sentAtMs: 0,
       disputedSinceMs: Number.POSITIVE_INFINITY,
       disputedAtMs: Number.NEGATIVE_INFINITY,

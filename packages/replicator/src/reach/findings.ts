@@ -38,6 +38,8 @@ export interface PathStatus {
 /** A finding, and the firewalls that work at its place. */
 export interface Compared extends PathFinding {
   readonly worksOn: readonly string[];
+  /** The last sign that it worked on this firewall. */
+  readonly workedAtMs?: number;
 }
 
 /** A failure ends when no other firewall has confirmed it for so long. */
@@ -69,7 +71,7 @@ export function statusOf(
       if (link === undefined) return { name, state };
       return { name, state, networks: link.networks, vips: link.vips, up: link.isUp };
     }),
-    findings: findings.slice(0, findingsMax).map(({ worksOn, ...finding }) => finding),
+    findings: findings.slice(0, findingsMax).map(({ worksOn, workedAtMs, ...finding }) => finding),
   };
 }
 

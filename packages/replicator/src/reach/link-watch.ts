@@ -43,6 +43,8 @@ export class LinkWatch {
   #received: { readonly packets: number; readonly atMs: number } | null = null;
   #rate = 0;
   #receivedAtMs = Number.NEGATIVE_INFINITY;
+  /** The start of the last period in which traffic has replaced the probes. */
+  #busyAtMs = Number.NEGATIVE_INFINITY;
   #stalledAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(link: LocalLink, network: Network) {
@@ -121,6 +123,7 @@ export class LinkWatch {
     if (before === null || packets === undefined) return;
     this.#rate = (1000 * (packets - before.packets)) / Math.max(retryMs, nowMs - before.atMs);
     if (this.#rate > 0) this.#receivedAtMs = nowMs;
+    if (this.#rate >= busyRate) this.#busyAtMs = before.atMs;
     if (rateBefore < steadyRate || this.#rate >= rateBefore / 4) return;
     this.#stalledAtMs = nowMs;
     this.hurry();
@@ -191,7 +194,10 @@ export class LinkWatch {
       return { ...place, state: 'untested', message, worksOn: [] };
     }
     const [neighbor] = failed.addresses;
-    const found = { ...place, state: 'fails', worksOn: failed.worksOn(nowMs) } as const;
+    // A reply is read at the end of its round. While other neighbors reply, the traffic may be theirs.
+    const repliedAtMs = failed.repliedAtMs - retryMs;
+    const workedAtMs = isHeard ? repliedAtMs : Math.max(repliedAtMs, this.#busyAtMs);
+    const found = { ...place, state: 'fails', worksOn: failed.worksOn(nowMs), workedAtMs } as const;
     if (!this.#link.isUp)
       return { ...found, message: `${name} of ${node} is down, or has no carrier` };
     if (failed.kind === 'gateway' && isHeard) {

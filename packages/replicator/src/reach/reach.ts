@@ -11,6 +11,7 @@ import { type Compared, distinct, type PathStatus, statusOf } from './findings.t
 import { FlowFindings } from './flow-findings.ts';
 import { Layout } from './layout.ts';
 import { type LinkTargets, noTargets, targetsOf, withOwnGateways } from './link-targets.ts';
+import { MasterFault } from './master-fault.ts';
 import { Memo } from './memo.ts';
 import {
   decodeReachMessage,
@@ -47,6 +48,7 @@ export class Reach {
   /** For the role machine. */
   facts: ReachFacts = { isPending: true, failure: null, successors: [], versusActive: 'unknown' };
   failures: readonly Compared[] = [];
+  readonly masterFault: MasterFault = new MasterFault();
   readonly #node: string;
   readonly #group: string;
   readonly #dependencies: ReachDependencies;
@@ -343,6 +345,8 @@ export class Reach {
       peers.get(id)!.isSound && failures.every(({ worksOn }) => worksOn.includes(id));
     const versusActive = isAwaiting ? 'unknown' : this.#versusActive(nowMs);
     this.failures = failures;
+    const isMaster = this.#dependencies.activity.mastering;
+    this.masterFault.observe(failures[0], isMaster, this.#vrrpSinceMs, nowMs);
     this.#findings = findings;
     this.#setFacts({
       isPending,

@@ -4,6 +4,7 @@ import { captureDefaults } from '../../src/options.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
+const sample = Array(3).fill(expect.stringMatching(/^tcp [\d.]+:\d+ to [\d.]+:\d+$/));
 const flows = 50;
 
 async function clusterWithFlows(): Promise<FakeCluster> {
@@ -41,6 +42,7 @@ describe("K16 a person's delete", () => {
         message: 'another program deleted flows, their end is replicated',
         portId: 4711,
         program: 'conntrack',
+        sample,
         flows,
       },
     ]);
@@ -65,6 +67,21 @@ describe("K16 a person's delete", () => {
     expect(fw1.counters.foreignDeletes).toEqual({ restored: 1 });
   });
 
+  it('M4 a MASTER without a quorum reports the delete of a flow that has no row', async () => {
+    const cluster = await activeCluster();
+    const fw2 = cluster.node('fw2');
+    cluster.leader = '';
+    fw2.connected = false;
+    fw2.setVrrp('MASTER');
+    fw2.kernel.born(flowOf({ sport: 1 }));
+    await cluster.clock.advance(2_000);
+    fw2.kernel.deletedBy(4711, flowOf({ sport: 1 }));
+    await cluster.clock.advance(2_000);
+    expect(fw2.warnings.filter((it) => 'portId' in it)).toMatchObject([
+      { flows: 1, sample: [sample[0]] },
+    ]);
+  });
+
   it("K16 a person's delete on a standby is repaired from the table, with a warning", async () => {
     const cluster = await clusterWithFlows();
     const fw2 = cluster.node('fw2');
@@ -77,6 +94,7 @@ describe("K16 a person's delete", () => {
       message: 'another program deleted flows, they are restored',
       portId: 12,
       program: 'unknown, it has ended',
+      sample,
       flows,
     });
   });

@@ -130,8 +130,8 @@ export class Admin implements AdminPort {
     return this.#listingAt(from).page(query, from, limit, signal);
   }
 
-  orderFlows(order: FlowOrder): Promise<FlowOrderResult> {
-    return this.#orders.run(order);
+  orderFlows(order: FlowOrder, by?: string): Promise<FlowOrderResult> {
+    return this.#orders.run(order, by ?? null);
   }
 
   async deleteFlows(query: FlowQuery): Promise<number> {
@@ -149,6 +149,7 @@ export class Admin implements AdminPort {
       const message = `it is not known whether the limit was set (${cause.message}); check raftwall status`;
       throw new RefusalError('no-quorum', message);
     });
+    this.#node.events.noteAction({ kind: 'limit', atMs: Date.now(), flowsMax });
   }
 
   async barrier(): Promise<void> {
@@ -178,7 +179,7 @@ export class Admin implements AdminPort {
   failovers(): readonly Failover[] {
     const { dependencies, parts } = this.#node;
     return [
-      ...failoversOf(dependencies.state.activations.decided),
+      ...failoversOf(dependencies.state.activations.decided, parts.promotionTimes.uncommitted),
       ...parts.promotionTimes.unlogged,
     ];
   }
@@ -194,13 +195,16 @@ export class Admin implements AdminPort {
   }
 
   async drain(isPersistent = false): Promise<void> {
+    const atMs = Date.now();
     await this.#node.drain();
+    this.#node.events.noteAction({ kind: 'drain', atMs });
     if (isPersistent) await this.#sources?.keepDrained?.(true);
   }
 
   async undrain(): Promise<void> {
     await this.#sources?.keepDrained?.(false);
     this.#node.undrain();
+    this.#node.events.noteAction({ kind: 'undrain', atMs: Date.now() });
   }
 
   async takeSnapshot(): Promise<BackupInfo> {

@@ -6,7 +6,7 @@ import type { EventLog } from '../../log/event-log.ts';
 import type { Questions } from '../../log/questions.ts';
 import type { ReplicatorCounters } from '../../metrics.ts';
 import type { VrrpMode } from '../../options.ts';
-import type { Consensus } from '../../ports.ts';
+import type { Consensus, LocalDisk, Logger } from '../../ports.ts';
 import type { Reach } from '../../reach/reach.ts';
 import type { CoverageBoard } from '../checks/coverage-board.ts';
 import type { DigestWatch } from '../checks/digest-watch.ts';
@@ -58,7 +58,7 @@ export interface KernelSide
 }
 
 interface AdministeredGroup extends Pick<MovingGroup, 'name' | 'activity'> {
-  readonly reach?: Pick<Reach, 'statusOf'> | null;
+  readonly reach?: Pick<Reach, 'statusOf' | 'masterFault'> | null;
 }
 
 /** A member that people may ask and command: a firewall, or a witness. */
@@ -68,6 +68,8 @@ export interface AdministeredNode extends TableNode {
   readonly coverage: CoverageBoard;
   readonly dependencies: TableNode['dependencies'] & {
     readonly counters: ReplicatorCounters;
+    readonly logger: Logger;
+    readonly disk?: Pick<LocalDisk, 'stamp'>;
     /** Default: that of the system. */
     readonly wallClockMs?: () => number;
   };

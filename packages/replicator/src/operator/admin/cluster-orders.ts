@@ -2,12 +2,13 @@ import { RefusalError } from '../../errors.ts';
 import { packFlows } from '../../flows/packed-flows.ts';
 import { isWitness } from '../../log/cluster-state.ts';
 import { CommandKind } from '../../log/command.ts';
+import { sampleFlowsMax } from '../../log/event-log.ts';
 import { isAgreed } from '../../log/feature-level.ts';
 import { ExplainTopic } from '../checks/explain-answers.ts';
 import type { FlowOrder, FlowOrderResult } from '../views/admin-port.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import type { FlowListing } from './flow-listing.ts';
-import type { GroupResult, StepResult } from './local-flows.ts';
+import type { GroupResult, LocalFlows, StepResult } from './local-flows.ts';
 import type { OrderRelay, OrderStep, StepAnswer } from './order-relay.ts';
 
 type Answers = Map<string, StepAnswer>;
@@ -33,20 +34,46 @@ export class ClusterOrders {
   }
 
   /** @throws {RefusalError | AddressFormatError} */
-  async run(order: FlowOrder): Promise<FlowOrderResult> {
-    const { options, parts, dependencies } = this.#node;
+  async run(order: FlowOrder, by: string | null): Promise<FlowOrderResult> {
+    const { parts, events, dependencies } = this.#node;
     if (!parts.flows?.forwards) throw notForwarding();
-    // An older member would ignore the filter, and change every flow.
-    if (order.query.endpoints !== undefined)
-      throw new RefusalError('unsupported', 'the filter endpoints cannot select flows to change');
-    const own = await parts.flows.carryOut(order);
+    const atMs = Date.now();
+    const done: StepResult[] = [];
+    const report = (flows: number, error: string | null): void => {
+      if (order.mark !== undefined || (flows === 0 && error === null)) return;
+      const sample = [...new Set(done.flatMap((it) => it.sample ?? []))].slice(0, sampleFlowsMax);
+      const conditions = Object.entries(order.query).map(([name, value]) => `${name}=${value}`);
+      const details = { by, filter: conditions.join(' '), flows, sample, error };
+      dependencies.logger.info(details, 'An operator deleted flows');
+      events.noteAction({ kind: 'delete', atMs, ...details });
+    };
+    try {
+      const result = await this.#runSteps(order, parts.flows, done);
+      report(result.flows, null);
+      return result;
+    } catch (error) {
+      if (error instanceof RefusalError)
+        report(flowsIn(done.flatMap((it) => it.groups)), error.message);
+      throw error;
+    }
+  }
+
+  /** @param done gets the results of the first step */
+  async #runSteps(
+    order: FlowOrder,
+    local: LocalFlows,
+    done: StepResult[],
+  ): Promise<FlowOrderResult> {
+    const { options, parts, dependencies } = this.#node;
+    const own = await local.carryOut(order);
     const others = parts.consensus
       .status()
       .members.map(({ id }) => id)
       .filter((id) => id !== options.node && !isWitness(dependencies.state.member(id)));
     const first = await this.#step(others, { order });
     first.set(options.node, { kind: 'done', result: own });
-    const groups = resultsOf(first).flatMap((it) => it.groups);
+    done.push(...resultsOf(first));
+    const groups = done.flatMap((it) => it.groups);
     const index = Math.max(0, ...groups.map((it) => it.index ?? 0));
     const second = await this.#step(membersWith('done', first), { order, index });
     requireDone([...first, ...second]);

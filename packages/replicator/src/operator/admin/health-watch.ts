@@ -16,6 +16,8 @@ export interface HealthWatchDependencies {
   readonly poll: () => void;
   /** This node's report has changed. */
   readonly sendNote: () => void;
+  /** Gets the result of each check. */
+  readonly onStatus?: (status: NodeStatus) => void;
 }
 
 const intervalMs = 500;
@@ -84,6 +86,7 @@ export class HealthWatch {
     this.#sent = report;
     if (!this.#isMuted) this.#log(board.alarms.filter((it) => !rowOf(it).isUnlogged));
     this.#recorder.check(status);
+    this.#dependencies.onStatus?.(status);
   }
 
   #log(alarms: readonly Problem[]): void {

@@ -18,6 +18,8 @@ export interface StepResult {
   readonly unreplicated: number;
   /** As in `FlowOrderResult`. */
   readonly skipped: number;
+  /** Some of the flows that the first step has changed. */
+  readonly sample?: readonly string[];
   /** Its kernel may still have unchanged copies. */
   readonly isBehind: boolean;
 }

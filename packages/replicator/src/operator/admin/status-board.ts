@@ -41,6 +41,8 @@ export interface Comparison {
 /** What the health depends on outside the replicator. */
 export interface HealthSources {
   readonly comparison?: Comparison;
+  /** The previous run of the daemon was killed or has failed, so this start is not planned. */
+  readonly followsCrash?: boolean;
   sharedState?(): Pick<NodeStatus, 'settings' | 'sets' | 'joinFailure'>;
   contactOf(member: string): PeerContact | null;
   linksOf?(member: string): readonly LinkStatus[];
@@ -75,6 +77,8 @@ export class StatusBoard {
   readonly #sources: HealthSources;
   /** The newest report of each member. */
   readonly #received = new Map<string, Received>();
+  /** The last report of each member that has become unreachable. */
+  readonly #parting = new Map<string, Received>();
   /** The problems of unreachable members that still count. */
   #lasting: readonly Problem[] = [];
   /** This node's report, as of the last check. */
@@ -92,7 +96,7 @@ export class StatusBoard {
     this.#node = node;
     this.#sources = sources;
     this.#startedAtMs = node.dependencies.clock.nowMs();
-    this.plans = new OwnPlans(this.#startedAtMs);
+    this.plans = new OwnPlans(this.#startedAtMs, sources.followsCrash);
   }
 
   /** The problems whose alarm is raised and not resolved, as of the last check. */
@@ -112,10 +116,14 @@ export class StatusBoard {
       : (this.#received.get(member)?.report ?? null);
   }
 
-  /** Of another member's report; null if there is none. */
-  reportAgeMs(member: string): number | null {
-    const received = this.#received.get(member);
-    return received ? this.#node.dependencies.clock.nowMs() - received.atMs : null;
+  /** The newest report of another member, also if it has become unreachable since. */
+  lastReportOf(member: string): Pick<Received, 'report' | 'atMs'> | null {
+    return this.#received.get(member) ?? this.#parting.get(member) ?? null;
+  }
+
+  /** Whether that member's machine answers, but not its daemon. */
+  isPortClosed(member: string): boolean {
+    return this.#sources.contactOf(member)?.failure?.code === 'ECONNREFUSED';
   }
 
   /** For how long another member's reports have arrived without a gap, and have shown a working kernel. */
@@ -129,7 +137,8 @@ export class StatusBoard {
   note(): Uint8Array | undefined {
     const { kernelIndex, parts } = this.#node;
     if (this.#own === null) return undefined;
-    return encodeReport(this.#own, kernelIndex, parts.firewall?.proof.prover.results, this.alarms);
+    const report = { ...this.#own, pathFault: this.#pathFault() };
+    return encodeReport(report, kernelIndex, parts.firewall?.proof.prover.results, this.alarms);
   }
 
   /** The lag is taken now, because the commit index moves on while the report ages. */
@@ -303,9 +312,22 @@ export class StatusBoard {
 
   /** A member that returns may run another release, which sends no report. */
   #forgetUnreachable(members: readonly MemberStatus[]): void {
-    for (const id of this.#received.keys()) {
-      if (!members.some((it) => it.id === id && it.reachable)) this.#received.delete(id);
+    for (const [id, received] of this.#received) {
+      if (members.some((it) => it.id === id && it.reachable)) continue;
+      this.#received.delete(id);
+      this.#parting.set(id, received);
     }
+  }
+
+  /** A report has room for one. */
+  #pathFault(): Report['pathFault'] {
+    const nowMs = this.#node.dependencies.clock.nowMs();
+    const groups = this.#node.parts.firewall?.groups ?? [];
+    const faults = groups.map(({ reach }) => reach?.masterFault.current(nowMs));
+    const fault = faults.find(Boolean);
+    if (!fault) return undefined;
+    const affected = groups.filter((_, at) => faults[at]?.message === fault.message);
+    return { ...fault, groups: affected.map(({ name }) => name) };
   }
 
   /** The keepalived of an unreachable member may still run, and take the VIPs without the flows. */

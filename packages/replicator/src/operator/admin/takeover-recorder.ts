@@ -1,27 +1,20 @@
-import { encodeTakeover, takeoverTopic } from '../../log/activation-log.ts';
+import { encodeTakeover, type Takeover, takeoverTopic } from '../../log/activation-log.ts';
 import { giveAnswer } from '../../log/answer.ts';
 import { CommandKind } from '../../log/command.ts';
 import { isAgreed } from '../../log/feature-level.ts';
 import { countBy } from '../../metrics.ts';
-import { policyOf } from '../../role/modes/policies.ts';
-import { describe, takeoversOf } from '../health/failover-history.ts';
-import type { Failover, FailoverCause } from '../views/health.ts';
+import { type CauseVerdict, causeOf, reportMs, verdictMs } from '../health/failover-cause.ts';
+import { takeoversOf } from '../health/failover-history.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import type { Promotion } from './promotion-times.ts';
 import type { StatusBoard } from './status-board.ts';
 
-/** By then the former active node has reported what happened to it. */
-const reportMs = 1_000;
-/** By then a connection to a firewall without power has timed out. */
-const verdictMs = 3_500;
-/** The last messages of a firewall without power have been read by then. */
-const inFlightMs = 500;
 /** An election takes less. */
 const outageMsMin = 2_000;
 const retryForMs = 30_000;
 
-/** Commits the time, cause and duration of each takeover by this node, so that every member has them in its history. */
+/** Commits the time, cause and outage of each takeover by this node, so that every member has them in its history. */
 export class TakeoverRecorder {
   readonly #node: AdministeredNode;
   readonly #board: StatusBoard;
@@ -33,6 +26,10 @@ export class TakeoverRecorder {
   readonly #firstEpochs = new Map<string, number>();
   /** The node forwarded long before it could become active, so the time until then is no duration of the takeover. */
   readonly #withoutQuorum = new WeakSet<Promotion>();
+  /** By group: the first verdict on its newest takeover. The symptom may be over before the wait for its cause is. */
+  readonly #symptoms = new Map<string, { masterAtMs: number; verdict: CauseVerdict }>();
+  /** By index: when a record that the log still lacks is proposed again. */
+  readonly #retryAtMs = new Map<number, number>();
   #lackedQuorumAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: AdministeredNode, board: StatusBoard) {
@@ -60,6 +57,7 @@ export class TakeoverRecorder {
       if (local?.vrrp?.state !== 'MASTER') this.#wasBackup.add(name);
       else if (!status.quorum && this.#wasBackup.has(name)) this.#noteUnlogged(name, status);
     }
+    if (status.quorum) this.#commitRecords();
   }
 
   /** The activation has to wait for a quorum. By then the former MASTER may be back, and show nothing of the cause. */
@@ -72,20 +70,15 @@ export class TakeoverRecorder {
     const { epoch, masterAtMs, unlogged } = promotion;
     const sinceMs = dependencies.clock.nowMs() - masterAtMs;
     if (unlogged !== null || sinceMs < reportMs) return;
-    const cause = this.#causeOf({ from, group }, { ...promotion, activeAtMs: masterAtMs }, status);
-    if (cause === null) return;
-    parts.promotionTimes.noteUnlogged({
-      ...{ index: 0, group, epoch, from, to: status.node, cause },
-      atMs: Math.round(this.#wallClockMs - sinceMs),
-      durationMs: null,
-      description: describe(cause, from, reboot),
-    });
+    const takeover = this.#takeoverOf(from, { ...promotion, activeAtMs: masterAtMs }, status);
+    if (takeover !== null)
+      parts.promotionTimes.noteUnlogged({ group, epoch, to: status.node, takeover });
   }
 
   /** @returns false while the cause is not clear */
   #record(promotion: Promotion, status: NodeStatus): boolean {
     const { dependencies, parts } = this.#node;
-    const { state, clock, counters } = dependencies;
+    const { state, clock } = dependencies;
     const { group, epoch, masterAtMs, activeAtMs } = promotion;
     const failover = takeoversOf(state.activations.decided).find(
       (it) => it.group === group && it.epoch === epoch,
@@ -95,18 +88,36 @@ export class TakeoverRecorder {
       return true;
     // A new cluster agrees on its feature level at about the time of its first activation.
     if (!isAgreed(state, CommandKind.question)) return clock.nowMs() - activeAtMs >= verdictMs;
-    const cause = this.#causeOf(failover, promotion, status);
-    if (cause === null) return false;
+    const takeover = this.#takeoverOf(failover.from, promotion, status);
+    if (takeover === null) return false;
     const tookMs = Math.max(1, Math.round(activeAtMs - masterAtMs));
     const hasWaited = this.#withoutQuorum.has(promotion);
     const wait = `Replication waited ${Math.round(tookMs / 1000)} s for a quorum.`;
-    const body = encodeTakeover(failover.index, {
-      from: failover.from ?? '',
-      atMs: Math.round(this.#wallClockMs - (clock.nowMs() - masterAtMs)),
+    parts.promotionTimes.uncommitted.set(failover.index, {
+      ...takeover,
       durationMs: hasWaited ? 0 : tookMs,
-      cause,
       detail: detail ?? (hasWaited ? wait : undefined),
     });
+    return true;
+  }
+
+  /** A pair has no quorum for as long as the former MASTER reboots. */
+  #commitRecords(): void {
+    const { state, clock } = this.#node.dependencies;
+    const { uncommitted } = this.#node.parts.promotionTimes;
+    for (const [index, takeover] of uncommitted) {
+      if (!state.activations.decided.some((it) => it.index === index && !it.takeover)) {
+        uncommitted.delete(index);
+        this.#retryAtMs.delete(index);
+      } else if (clock.nowMs() >= (this.#retryAtMs.get(index) ?? 0)) {
+        this.#retryAtMs.set(index, clock.nowMs() + retryForMs);
+        this.#propose(encodeTakeover(index, takeover));
+      }
+    }
+  }
+
+  #propose(body: Uint8Array): void {
+    const { dependencies, parts } = this.#node;
     const notice = {
       kind: CommandKind.question,
       request: '',
@@ -115,9 +126,8 @@ export class TakeoverRecorder {
       body,
     };
     void giveAnswer(notice, retryForMs, { ...dependencies, consensus: parts.consensus }).catch(() =>
-      countBy(counters.retries, 'answer'),
+      countBy(dependencies.counters.retries, 'answer'),
     );
-    return true;
   }
 
   /** What became of the stored flows, if this is the first takeover after a reboot of all firewalls. */
@@ -126,30 +136,56 @@ export class TakeoverRecorder {
     return isFirst && restore?.outcome !== 'not-needed' ? restore?.description : undefined;
   }
 
-  #causeOf(
-    { from, group }: Pick<Failover, 'from' | 'group'>,
-    promotion: Promotion,
-    status: NodeStatus,
-  ): FailoverCause | null {
-    if (from === null) return promotion.epoch === 1 ? 'first-start' : 'unknown';
-    if (this.#rebootText(promotion, status) !== undefined) return 'reboot';
-    if (promotion.unlogged?.from === from) return promotion.unlogged.cause;
-    if (promotion.plan !== null) return promotion.plan;
-    const member = status.members.find(({ id }) => id === from);
-    if (!member?.reachable) return 'node-lost';
-    const sinceMs = this.#node.dependencies.clock.nowMs() - promotion.activeAtMs;
-    // The last report of a dead MASTER still has it as MASTER, so only a later one counts.
-    const ageMs = Math.max(member.lastContactMs ?? 0, this.#board.reportAgeMs(from) ?? 0);
-    const hasAnswered = sinceMs >= reportMs && sinceMs - ageMs >= inFlightMs;
-    if (!hasAnswered) return sinceMs < verdictMs ? null : 'node-lost';
-    if (status.vrrp === null) return 'leader-change';
-    const report = this.#board.reportOf(from);
-    if (report === null) return 'unknown';
-    const codes = report.problems.map(({ code }) => code);
-    if (codes.includes('keepalived-stopped')) return 'keepalived-stopped';
-    if (codes.includes('vrrp-fault')) return 'vrrp-fault';
-    if (report.vrrp[group] === 'MASTER') return 'split-brain';
-    if (report.notReadyReason !== null) return 'not-ready';
-    return policyOf(status.vrrp.mode).needsLease ? 'leader-change' : 'vrrp-priority';
+  /** The record without its duration; null while the cause is not clear. */
+  #takeoverOf(from: string | null, promotion: Promotion, status: NodeStatus): Takeover | null {
+    const { unlogged, masterAtMs } = promotion;
+    const detail = this.#rebootText(promotion, status);
+    if (unlogged?.from === from && unlogged.detail === detail) return unlogged;
+    const sinceMs = this.#node.dependencies.clock.nowMs() - masterAtMs;
+    const atMs = unlogged?.atMs ?? Math.round(this.#wallClockMs - sinceMs);
+    const verdict =
+      from !== null && detail !== undefined
+        ? this.#rebootVerdict(from, atMs, status)
+        : this.#verdictOf(from, promotion, status);
+    if (verdict === null) return null;
+    const { cause, text } = verdict;
+    // Routers and other failover managers move the traffic at a time that is not known here.
+    const followsVips = status.vrrp !== null && !status.routed && !status.routing;
+    const outageMs = followsVips && verdict.outageMs ? Math.ceil(verdict.outageMs) : undefined;
+    return { from: from ?? '', atMs, durationMs: 0, cause, text, detail, outageMs };
+  }
+
+  #rebootVerdict(from: string, atMs: number, { node, restore }: NodeStatus): CauseVerdict {
+    const stamp = this.#node.dependencies.disk?.stamp;
+    const last = stamp?.saved ?? stamp?.synced;
+    // A standby with old flows may have been off for much longer than the MASTER.
+    const wasLast = restore?.outcome === 'restored' || from === node;
+    if (!last || !wasLast || !restore?.outageSeconds) return { cause: 'reboot' };
+    return {
+      cause: 'reboot',
+      outageMs: Math.max(atMs - last.wallMs, 1_000 * restore.outageSeconds),
+    };
+  }
+
+  #verdictOf(from: string | null, promotion: Promotion, status: NodeStatus): CauseVerdict | null {
+    const { group, epoch, masterAtMs, activeAtMs } = promotion;
+    if (from === null) return { cause: epoch === 1 ? 'first-start' : 'unknown' };
+    if (!this.#wasBackup.has(group))
+      return {
+        cause: 'unknown',
+        text: `${status.node} was already MASTER when its raftwalld started.`,
+      };
+    const nowMs = this.#node.dependencies.clock.nowMs();
+    const last = this.#board.lastReportOf(from);
+    const isPortClosed = this.#board.isPortClosed(from);
+    const verdict = causeOf({ ...promotion, from, status, last, isPortClosed }, nowMs);
+    const first = this.#symptoms.get(group);
+    if (first?.masterAtMs === masterAtMs) {
+      if (verdict?.text !== undefined) return verdict;
+      return nowMs - activeAtMs < verdictMs ? null : first.verdict;
+    }
+    if (!verdict?.isSymptom || nowMs - activeAtMs >= verdictMs) return verdict;
+    this.#symptoms.set(group, { masterAtMs, verdict });
+    return null;
   }
 }

@@ -1,4 +1,4 @@
-import type { DecidedActivation } from '../../log/activation-log.ts';
+import type { DecidedActivation, Takeover } from '../../log/activation-log.ts';
 import type { Failover, FailoverCause } from '../views/health.ts';
 
 const descriptions: Readonly<Record<FailoverCause, (from: string) => string>> = {
@@ -16,13 +16,39 @@ const descriptions: Readonly<Record<FailoverCause, (from: string) => string>> = 
   unknown: () => 'The cause was not recorded.',
 };
 
-/** The activations that changed the active node or followed a reboot of all firewalls, in their order. */
-export function failoversOf(decided: readonly DecidedActivation[]): Failover[] {
-  return takeoversOf(decided).filter(({ from, to, cause }) => from !== to || cause === 'reboot');
+/**
+ * The activations that changed the active node or followed a reboot of all firewalls, in their order.
+ *
+ * @param uncommitted by index: the records that only this node has
+ */
+export function failoversOf(
+  decided: readonly DecidedActivation[],
+  uncommitted?: ReadonlyMap<number, Takeover>,
+): Failover[] {
+  const completed = decided.map((it) => {
+    const takeover = uncommitted?.get(it.index);
+    return takeover ? { ...it, takeover } : it;
+  });
+  return takeoversOf(completed).filter(({ from, to, cause }) => from !== to || cause === 'reboot');
 }
 
-export function describe(cause: FailoverCause, from: string | null, detail = ''): string {
-  return `${descriptions[cause](from ?? 'the active node')} ${detail}`.trimEnd();
+/** The fields of a failover that come from its record. */
+export function viewTakeover(
+  from: string | null,
+  takeover: Takeover | undefined,
+): Omit<Failover, 'index' | 'group' | 'epoch' | 'to'> {
+  const { atMs = null, cause: recorded = '', text, detail = '', outageMs } = takeover ?? {};
+  // A newer release may have recorded a cause that this one lacks.
+  const cause = Object.hasOwn(descriptions, recorded) ? (recorded as FailoverCause) : 'unknown';
+  const sentence = text ?? descriptions[cause](from ?? 'the active node');
+  return {
+    from,
+    atMs,
+    durationMs: takeover?.durationMs || null,
+    outageMs: outageMs ?? null,
+    cause,
+    description: `${sentence} ${detail}`.trimEnd(),
+  };
 }
 
 /** All accepted activations. */
@@ -32,11 +58,6 @@ export function takeoversOf(decided: readonly DecidedActivation[]): Failover[] {
     if (refusedReason !== null) return [];
     const from = actives.get(group) ?? (takeover?.from || null);
     actives.set(group, to);
-    const { atMs = null, cause: recorded = '' } = takeover ?? {};
-    const durationMs = takeover?.durationMs || null;
-    // A newer release may have recorded a cause that this one lacks.
-    const cause = Object.hasOwn(descriptions, recorded) ? (recorded as FailoverCause) : 'unknown';
-    const description = describe(cause, from, takeover?.detail);
-    return { index, group, epoch, from, to, atMs, durationMs, cause, description };
+    return { index, group, epoch, to, ...viewTakeover(from, takeover) };
   });
 }

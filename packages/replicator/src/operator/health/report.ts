@@ -1,11 +1,14 @@
 import { noteBytesMax } from 'raft-ts';
 import type { ReplicationOptions } from '../../options.ts';
 import type { VrrpPriority } from '../../ports.ts';
+import type { PathFault } from '../../reach/master-fault.ts';
 import type { PlanKind, Problem, ProofResult } from '../views/health.ts';
 import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
 import { planKinds } from './registry/plan-kinds.ts';
 import { momentMs } from './registry/problem-kind.ts';
 import { type FactDetails, type HealthCode, kindOf, problem, rowOf } from './registry/problems.ts';
+
+type GroupsFault = PathFault & { readonly groups: readonly string[] };
 
 /** What a node reports of itself to each member that is connected to it. It bypasses the log, so it needs no quorum. */
 export interface Report {
@@ -39,6 +42,8 @@ export interface Report {
   /** Only where another failover manager moves them. */
   readonly hasVips?: boolean | undefined;
   readonly trial?: boolean | undefined;
+  /** With the groups whose MASTER it was then. It is added when the report is sent, because it has ages. */
+  readonly pathFault?: GroupsFault | undefined;
   /** Those that only this node can detect. */
   readonly problems: readonly Problem[];
 }
@@ -137,6 +142,7 @@ export function decodeReport(
       asymmetric,
       hasVips,
       trial,
+      pathFault,
     } = JSON.parse(Buffer.from(bytes).toString());
     if (!Number.isSafeInteger(index)) return null;
     const states = Object.entries(vrrp).filter(([, state]) => vrrpStates.includes(state));
@@ -161,6 +167,7 @@ export function decodeReport(
       ...(traffic ? { traffic: trafficOf(traffic), asymmetric: asymmetric === true } : {}),
       ...(typeof hasVips === 'boolean' ? { hasVips } : {}),
       ...(trial === true ? { trial } : {}),
+      ...(pathFault ? { pathFault: faultOf(pathFault) } : {}),
       problems: ([...problems, ...waiting] as SentProblem[])
         .filter(([code]) => kindOf(code)?.isShared)
         .map(([code, message, details]) =>
@@ -183,6 +190,15 @@ function detailsOf({ reason, peers, remedy }: FactDetails = {}): FactDetails {
   const textOf = (it: unknown): string | undefined =>
     typeof it === 'string' ? plainText(it) : undefined;
   return { reason: textOf(reason), peers: peers?.map(plainText), remedy: textOf(remedy) };
+}
+
+function faultOf({ groups, message, seenAgoMs, workedAgoMs }: GroupsFault): GroupsFault {
+  return {
+    groups: groups.map(plainText),
+    message: plainText(message),
+    seenAgoMs: count(seenAgoMs),
+    workedAgoMs: count(workedAgoMs ?? 0) || null,
+  };
 }
 
 function trafficOf({ forwards, packetsPerSecond, tcpFlows }: MemberTraffic): MemberTraffic {

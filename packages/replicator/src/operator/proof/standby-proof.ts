@@ -1,9 +1,9 @@
 import type { FlowRecord } from '@raftwall/flow-table';
+import { flowText } from '../../flows/flow-text.ts';
 import { packFlows } from '../../flows/packed-flows.ts';
 import type { NodeContext } from '../../log/node-context.ts';
 import { type PeerMessage, PeerMessageKind } from '../../table/relay/messages.ts';
 import { pause } from '../../tasks.ts';
-import { flowText } from '../views/flow-view.ts';
 import type { ProofResult } from '../views/health.ts';
 import type { FlowSample } from './flow-sample.ts';
 import {

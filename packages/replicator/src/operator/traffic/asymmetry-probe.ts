@@ -1,6 +1,7 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { natStatus, replyKeyOf, sameKey } from '../../flows/flow-place.ts';
+import { flowText } from '../../flows/flow-text.ts';
 import { KeyMemory } from '../../flows/key-memory.ts';
 import { packFlows, unpackFlows, withTimeout } from '../../flows/packed-flows.ts';
 import { isClosedTcp, isOpenTcp, isReplied } from '../../flows/tcp-tracking.ts';
@@ -15,7 +16,6 @@ import {
   type PeerMessage,
   PeerMessageKind,
 } from '../../table/relay/messages.ts';
-import { flowText } from '../views/flow-view.ts';
 import { sampleSize, UnrepliedSample } from './unreplied-sample.ts';
 
 export interface AsymmetryProbeOptions {

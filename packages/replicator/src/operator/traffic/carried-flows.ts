@@ -1,5 +1,6 @@
 import { FlowAttribute, type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, Protocol } from '@raftwall/netlink/constants';
+import { flowText } from '../../flows/flow-text.ts';
 import { KeyMemory } from '../../flows/key-memory.ts';
 import { isOffloaded } from '../../flows/offload.ts';
 import { isHalfOpenTcp, isOpenTcp } from '../../flows/tcp-tracking.ts';
@@ -7,7 +8,6 @@ import type { NodeContext } from '../../log/node-context.ts';
 import type { Hold } from '../../path/hold.ts';
 import { KernelEventKind } from '../../ports.ts';
 import type { DumpObserver } from '../../table/resync/scan.ts';
-import { flowText } from '../views/flow-view.ts';
 import { recentSeconds } from './packet-meter.ts';
 
 /** What an entry shows of the packets that have passed its kernel. `either`: the direction is not known. */

@@ -253,8 +253,8 @@ export interface AdminPort {
   waitForNewFlows?(isLocal: boolean): Promise<void>;
   /** Whether listings read the kernel: this firewall forwards, and the table cannot follow it. */
   listsKernel?(): boolean;
-  /** `deleteFlows` or `markFlows` with the whole result. */
-  orderFlows?(order: FlowOrder): Promise<FlowOrderResult>;
+  /** `deleteFlows` or `markFlows` with the whole result. @param by the author, for the timeline */
+  orderFlows?(order: FlowOrder, by?: string): Promise<FlowOrderResult>;
   /** Ends all flows that match; resolves with how many. Rejects with an `RefusalError`. */
   deleteFlows(query: FlowQuery): Promise<number>;
   /**

@@ -37,16 +37,6 @@ export function viewFlow(flow: FlowFields, node: string | null): FlowView {
   return flow.attributes & rareAttributes ? withRareAttributes(view, flow) : view;
 }
 
-/** For messages: `tcp 192.0.2.1:40000 to 198.51.100.7:443`. */
-export function flowText(flow: FlowFields): string {
-  const { protocol, original } = viewFlow(flow, null);
-  const end = (address: string, port?: number): string => {
-    if (port === undefined) return address;
-    return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
-  };
-  return `${protocol} ${end(original.src, original.sport)} to ${end(original.dst, original.dport)}`;
-}
-
 const rareAttributes = FlowAttribute.zoneDirection | FlowAttribute.helper | FlowAttribute.labels;
 
 function withRareAttributes(view: FlowView, flow: FlowFields): FlowView {

@@ -110,6 +110,11 @@ export interface Failover {
   readonly atMs: number | null;
   /** From then until `to` was active with all flows in its kernel. null also for a takeover without a quorum. */
   readonly durationMs: number | null;
+  /**
+   * The longest that traffic can have stopped: from the last sign that the former firewall forwarded, until `to` was MASTER. Absent or null
+   * if it was not measured, as for a planned move.
+   */
+  readonly outageMs?: number | null;
   readonly cause: FailoverCause;
   /** The cause as a sentence. */
   readonly description: string;

@@ -71,7 +71,7 @@ export class Destroys {
 
   /** @param portId of the program that has deleted the flow; 0 for the kernel */
   handle(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
-    if (portId !== 0 && this.#isRestored(probe, portId)) return;
+    if (portId !== 0 && this.#isRestored(probe, flow, portId)) return;
     if (isSuspectDestroy(flow, portId)) this.#defer(probe, flow);
     else this.end(probe, flow, portId !== 0);
   }
@@ -97,12 +97,12 @@ export class Destroys {
   }
 
   /** An operator's delete is replicated, unless the configuration says otherwise. */
-  #isRestored(probe: FlowKeyProbe, portId: number): boolean {
+  #isRestored(probe: FlowKeyProbe, flow: FlowFields, portId: number): boolean {
     const { table, window, foreignDeletes, applier } = this.#context;
     const slot = table.findProbe(probe);
     const isWanted = this.#context.options.capture.foreignDeletes === 'restore';
     const isRestored = isWanted && slot >= 0 && !window.pendingKind(probe);
-    foreignDeletes.note(portId, isRestored ? 'restored' : 'replicated');
+    foreignDeletes.note(portId, isRestored ? 'restored' : 'replicated', flow);
     if (isRestored) applier.restore(slot);
     return isRestored;
   }

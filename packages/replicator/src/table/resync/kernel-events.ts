@@ -139,6 +139,9 @@ export class KernelEvents {
   #onDestroyHere(entry: FlowFields, portId: number, value: number): void {
     const { table, applier, foreignDeletes, ownerChanges } = this.#context;
     const slot = table.find(entry);
+    // Without a quorum, a MASTER's new flows have no rows.
+    if (slot < 0 && portId !== 0 && applier.mode === 'addOnly')
+      foreignDeletes.note(portId, 'replicated', entry);
     if (slot < 0) return;
     const isEnd = applier.mode === 'addOnly' && value !== withheld;
     let flags = table.localFlags(slot);
@@ -146,7 +149,7 @@ export class KernelEvents {
     else if (isEnd && this.#isOfRow(entry, slot)) flags |= ended;
     table.setLocalFlags(slot, flags & ~SlotFlag.inKernel);
     const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));
-    if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored');
+    if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored', entry);
     table.read(slot, this.#row);
     const hasExpired = isClosedTcp(this.#row) && !outlives(this.#row);
     // A SYN has ended it, or its own time.

@@ -6,12 +6,13 @@ import { firstProofMs } from './proof-board.ts';
 /** The planned changes in the life of this daemon: its start, its reloads, its stop, and its way into and out of the cluster. */
 export class OwnPlans {
   readonly #startedAtMs: number;
-  #hasStarted = false;
+  #hasStarted: boolean;
   #wasMember = false;
   #isStopping = false;
   #reloadedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(startedAtMs: number) {
+  constructor(startedAtMs: number, followsCrash = false) {
+    this.#hasStarted = followsCrash;
     this.#startedAtMs = startedAtMs;
   }
 

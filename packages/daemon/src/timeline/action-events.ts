@@ -1,0 +1,74 @@
+import type { Action } from '@raftwall/replicator/internal';
+import type { NewEvent } from './stored-event.ts';
+
+/** A process's first netlink socket has its pid as port id. Later ones get numbers beyond every pid. */
+const pidMax = 2 ** 22;
+
+export function actionEvent(action: Action, node: string): NewEvent {
+  const { atMs } = action;
+  switch (action.kind) {
+    case 'drain':
+      return { kind: 'drain', atMs, message: `An operator drained ${node}.` };
+    case 'undrain':
+      return { kind: 'drain', atMs, message: `An operator returned ${node} to service.` };
+    case 'limit': {
+      const message = `An operator limited the table to ${flowsText(action.flowsMax)}.`;
+      return { kind: 'settings', topic: 'limit', atMs, message };
+    }
+    case 'delete':
+      return orderEvent(action);
+    case 'foreign-delete':
+      return foreignEvent(action);
+  }
+}
+
+export function flowsText(count: number): string {
+  return count === 1 ? '1 flow' : `${count} flows`;
+}
+
+/** @param by the name of a requester of the API */
+export function authorText(by: string | null): string {
+  if (by === null) return 'An operator';
+  return by === 'local administrator' ? 'The local administrator' : `The API token ${by}`;
+}
+
+function orderEvent({
+  atMs,
+  by,
+  filter,
+  flows,
+  sample,
+  error,
+}: Action & { kind: 'delete' }): NewEvent {
+  const deleted = `${error === null ? '' : 'at least '}${flowsText(flows)}`;
+  const failure = error === null ? '' : ` The delete did not finish: ${error}.`;
+  return {
+    kind: 'delete',
+    topic: topicOf(by, flows),
+    atMs,
+    severity: error === null ? 'info' : 'warning',
+    message: `${authorText(by)} deleted ${deleted} (${filter || 'no filter'}).${failure}`,
+    sample,
+    details: { by, filter, flows },
+  };
+}
+
+function foreignEvent(action: Action & { kind: 'foreign-delete' }): NewEvent {
+  const { atMs, portId, program, flows, sample, isUndone } = action;
+  const pid = portId > 0 && portId <= pidMax ? portId : null;
+  const name = program === null ? 'A program such as conntrack' : `The program ${program}`;
+  const author = pid === null ? name : `${name} (pid ${pid})`;
+  return {
+    kind: 'delete',
+    topic: topicOf(program, flows),
+    atMs,
+    message: `${author} deleted ${flowsText(flows)}.${isUndone ? ' The delete was not replicated.' : ''}`,
+    sample,
+    details: { by: program, pid, flows, replicated: !isUndone },
+  };
+}
+
+/** A flush must not get lost among the small deletes of the same author. */
+function topicOf(author: string | null, flows: number): string {
+  return `${author} ${String(flows).length}`;
+}

@@ -1,0 +1,87 @@
+import { durationText } from '@raftwall/admin-api/internal/client';
+import type { Admin, NodeEvent, Replicator, SettingsRevision, Witness } from '@raftwall/replicator';
+import { actionEvent, authorText, flowsText } from './action-events.ts';
+import type { EventStore } from './event-store.ts';
+import { FailoverEvents } from './failover-events.ts';
+
+const clockStepMsMin = 2_000;
+
+/** Records what the replicator and the log show: failovers, restores, deletes, members and settings. */
+export class MemberEvents {
+  readonly #store: EventStore;
+  readonly #member: Replicator | Witness;
+  readonly #failovers: FailoverEvents;
+  #activations: unknown = null;
+  #revision: SettingsRevision | undefined;
+  /** The wall clock minus the monotonic clock. */
+  #clockMs = Date.now() - performance.now();
+
+  /** Call it before the member starts. */
+  constructor(store: EventStore, member: Replicator | Witness) {
+    this.#store = store;
+    this.#member = member;
+    this.#failovers = new FailoverEvents(store, member.options.groups.length > 1);
+    member.events.onEvent((event) => this.#onEvent(event));
+    member.events.onAction((action) => store.add(actionEvent(action, store.node)));
+  }
+
+  /** Call it after each check of the health. While nothing changes, it only compares some references. */
+  check(admin: Pick<Admin, 'failovers'>): void {
+    const { dependencies, parts } = this.#member;
+    const { decided } = dependencies.state.activations;
+    const { unlogged, uncommitted } = parts.promotionTimes;
+    const hasOwn = unlogged.length + uncommitted.size > 0;
+    if (decided !== this.#activations || hasOwn || this.#failovers.isWaiting)
+      this.#failovers.check(admin.failovers());
+    this.#activations = decided;
+    this.#checkSettings();
+    this.#checkClock();
+  }
+
+  #onEvent({ kind, message, details }: NodeEvent): void {
+    const { isCaughtUp, parts } = this.#member;
+    if (kind === 'activation' && isCaughtUp && 'index' in details)
+      this.#failovers.noteActivation(Number(details['index']));
+    // Only the leader sees the change when it is made. A follower may replay it much later.
+    if (kind === 'members' && parts.consensus.status().role === 'leader')
+      this.#store.add({ kind, message: `The member ${message}.`, details });
+    if (kind !== 'restore' || details['outcome'] === 'not-needed') return;
+    if (details['outcome'] !== 'restored')
+      this.#store.add({ kind, severity: 'warning', message, details });
+    else
+      this.#store.add({
+        kind,
+        message: `${this.#store.node} restored ${flowsText(Number(details['flows']))} from its disk.`,
+        details,
+      });
+  }
+
+  #checkSettings(): void {
+    const { settings } = this.#member.dependencies.state;
+    if (settings.at(-1) === this.#revision) return;
+    this.#revision = settings.at(-1);
+    for (const { revision, atMs, by, summary } of settings) {
+      const [, author = by, node = this.#store.node] = /^(.*) on (\S+)$/.exec(by) ?? [];
+      this.#store.add({
+        kind: 'settings',
+        topic: 'revision',
+        id: `revision ${revision} ${atMs}`,
+        isCopy: node !== this.#store.node,
+        node,
+        atMs,
+        message: `${authorText(author)} changed the cluster settings to revision ${revision} (${summary}).`,
+        details: { revision, by: author },
+      });
+    }
+  }
+
+  #checkClock(): void {
+    const clockMs = Date.now() - performance.now();
+    const stepMs = Math.round(clockMs - this.#clockMs);
+    this.#clockMs = clockMs;
+    if (Math.abs(stepMs) < clockStepMsMin) return;
+    const step = `${stepMs > 0 ? 'forward' : 'back'} by ${durationText(Math.abs(stepMs))}`;
+    const message = `The clock of ${this.#store.node} jumped ${step}. Its earlier events have the old time.`;
+    this.#store.add({ kind: 'settings', topic: 'clock', message, details: { stepMs } });
+  }
+}

@@ -1,0 +1,110 @@
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { durationText } from '@raftwall/admin-api/internal/client';
+import { syncDirectory } from '../setup/replace-file.ts';
+import type { EventStore } from './event-store.ts';
+import type { StoredEvent } from './stored-event.ts';
+
+/** One run of the daemon. */
+export interface Run {
+  /** Changes when the machine or the container boots. */
+  readonly boot: string;
+  readonly version: string;
+  /** A digest of the configuration file's settings. */
+  readonly config: string;
+}
+
+/** Records starts, stops and crashes. A file marks a run that has not stopped, because its removal works on a full disk too. */
+export class RunEvents {
+  /** The previous run has ended on this same boot, and no operator has stopped it. */
+  followsCrash = false;
+  readonly #store: EventStore;
+  readonly #marker: string;
+  #marking: Promise<void> = Promise.resolve();
+
+  constructor(store: EventStore, directory: string) {
+    this.#store = store;
+    this.#marker = join(directory, 'running');
+  }
+
+  /** @param aliveAtMs the last time at which an earlier run is known to have worked */
+  async start(run: Run, aliveAtMs: number): Promise<void> {
+    const marked = await readFile(this.#marker, 'utf8').catch(() => null);
+    const lastStart = this.#store.ofKind('start').at(-1);
+    const lastStop = this.#store.ofKind('stop').at(-1);
+    const stop =
+      marked === null && lastStop && lastStop.atMs >= (lastStart?.atMs ?? 0) ? lastStop : null;
+    const lastBoot = marked?.trim() || lastStart?.details['boot'];
+    const hasBooted = lastBoot !== undefined && lastBoot !== run.boot;
+    const sentences = [this.#startText(run, hasBooted, stop)];
+    if (marked !== null) {
+      const { node } = this.#store;
+      const crash = hasBooted
+        ? `${node} lost power or crashed`
+        : `raftwalld was killed or crashed on ${node}`;
+      const isTimed = lastStart !== undefined && aliveAtMs >= lastStart.atMs;
+      this.#store.add({
+        kind: 'stop',
+        topic: 'crash',
+        severity: 'error',
+        atMs: isTimed ? aliveAtMs : Date.now() - 1,
+        message: isTimed
+          ? `${crash}. This is the last time that it is known to have run.`
+          : `${crash}, at an unknown time before this.`,
+        details: { clean: false },
+      });
+    }
+    const version = lastStart?.details['version'] ?? run.version;
+    if (version !== run.version) sentences.push(`The version before was ${version}.`);
+    else if (stop !== null && stop.details['config'] !== run.config)
+      sentences.push('Its configuration has changed.');
+    this.#store.add({
+      kind: 'start',
+      topic: hasBooted ? 'boot' : 'restart',
+      message: sentences.join(' '),
+      details: { boot: run.boot, version: run.version, booted: hasBooted },
+    });
+    this.followsCrash = !hasBooted && (marked !== null || stop?.details['clean'] === false);
+    this.#marking = this.#mark(run.boot).catch(() => {});
+  }
+
+  /** @param failure null if an operator or the service manager stops it */
+  noteStop(config: string, failure: string | null): void {
+    const { node } = this.#store;
+    const event = { kind: 'stop', details: { clean: failure === null, config } } as const;
+    if (failure === null)
+      this.#store.add({ ...event, message: `raftwalld was stopped on ${node}.` });
+    else
+      this.#store.add({
+        ...event,
+        topic: 'failure',
+        severity: 'error',
+        message: `raftwalld failed on ${node}: ${failure}`,
+      });
+  }
+
+  /** Never rejects. */
+  async end(): Promise<void> {
+    await this.#marking;
+    await rm(this.#marker)
+      .then(() => syncDirectory(dirname(this.#marker)))
+      .catch(() => {});
+  }
+
+  #startText({ version }: Run, hasBooted: boolean, stop: StoredEvent | null): string {
+    const { node } = this.#store;
+    const start = hasBooted
+      ? `${node} booted, and raftwalld ${version} started`
+      : `raftwalld ${version} started on ${node}`;
+    const downMs = stop?.details['clean'] ? Date.now() - stop.atMs : -1;
+    return downMs < 0 ? `${start}.` : `${start}, ${durationText(downMs)} after a clean stop.`;
+  }
+
+  async #mark(boot: string): Promise<void> {
+    const directory = dirname(this.#marker);
+    if (await mkdir(directory, { mode: 0o700, recursive: true }))
+      await syncDirectory(dirname(directory));
+    await writeFile(this.#marker, `${boot}\n`, { mode: 0o600, flush: true });
+    await syncDirectory(directory);
+  }
+}

@@ -1,0 +1,90 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { kernelIncarnation } from '@raftwall/netlink';
+import type { Admin, NodeStatus, Replicator, Stamp, Witness } from '@raftwall/replicator';
+import type { DaemonConfig } from '../config/options.ts';
+import { changedKeys } from '../config/reload-plan.ts';
+import { eventsName } from '../config/state-names.ts';
+import { writtenConfig } from '../config/written-config.ts';
+import { digestOf } from '../health/compare/listing.ts';
+import type { Host } from '../host/host.ts';
+import { messageOf } from '../runtime/failure-text.ts';
+import type { Logger } from '../runtime/logger.ts';
+import { EventStore } from '../timeline/event-store.ts';
+import { MemberEvents } from '../timeline/member-events.ts';
+import { ProblemEvents } from '../timeline/problem-events.ts';
+import { recordRuleChanges } from '../timeline/rule-events.ts';
+import { RunEvents } from '../timeline/run-events.ts';
+import { VERSION } from '../version.ts';
+
+/** A disk that hangs delays the rest of the shutdown by so long. */
+const closeMsMax = 2_000;
+
+/** This node's event store, and everything that records to it. */
+export class TimelineParts {
+  readonly store: EventStore;
+  readonly runs: RunEvents;
+  readonly #config: () => DaemonConfig;
+  readonly #problems: ProblemEvents;
+  /** null until it has started. */
+  #memberEvents: MemberEvents | null = null;
+  #isStopping = false;
+
+  constructor(config: () => DaemonConfig, logger: Logger) {
+    const { id, dataDir } = config().node;
+    const directory = join(dataDir, eventsName);
+    this.#config = config;
+    this.store = new EventStore(id, directory, logger);
+    this.runs = new RunEvents(this.store, directory);
+    this.#problems = new ProblemEvents(this.store);
+  }
+
+  get #configDigest(): string {
+    return digestOf(JSON.stringify(writtenConfig(this.#config())));
+  }
+
+  /** Call it when the data directory is locked, and before the member starts. */
+  async start(member: Replicator | Witness, host: Host | null, stamp: Stamp | null): Promise<void> {
+    await this.store.load();
+    const aliveAtMs = (stamp?.saved ?? stamp?.synced)?.wallMs ?? 0;
+    const boot = host === null ? await bootId() : kernelIncarnation();
+    this.#problems.abandon(aliveAtMs);
+    await this.runs.start({ boot, version: VERSION, config: this.#configDigest }, aliveAtMs);
+    this.#memberEvents = new MemberEvents(this.store, member);
+    if (host === null) return;
+    const vips = (): string[] => (host.vrrp.vips() ?? []).map(({ address }) => address);
+    recordRuleChanges(host.ruleset, vips, this.store);
+  }
+
+  check(status: NodeStatus, admin: Admin): void {
+    this.#memberEvents?.check(admin);
+    if (!this.#isStopping)
+      this.#problems.check(admin.board.alarms, status.health?.problems ?? [], performance.now());
+  }
+
+  noteReload(before: DaemonConfig): void {
+    const keys = changedKeys(before, this.#config()).join(', ');
+    if (keys === '') return;
+    const message = `${this.store.node} reloaded its configuration. Changed: ${keys}.`;
+    this.store.add({ kind: 'settings', topic: 'reload', message, details: { keys } });
+  }
+
+  /** @param failure null for a planned stop */
+  noteStop(failure: unknown): void {
+    if (this.#memberEvents === null || this.#isStopping) return;
+    this.#isStopping = true;
+    this.#problems.abandon(Date.now());
+    this.runs.noteStop(this.#configDigest, failure === null ? null : messageOf(failure));
+  }
+
+  async close(): Promise<void> {
+    const closed = this.store.close().then(() => this.runs.end());
+    await Promise.race([closed, sleep(closeMsMax, null, { ref: false })]);
+  }
+}
+
+/** A witness opens no netlink socket. */
+async function bootId(): Promise<string> {
+  return (await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => '')).trim();
+}
