@@ -140,12 +140,20 @@ export class Invariants implements Observer {
       return;
     }
     const daemon = this.#site.machine(host.id).daemon!;
+    // The log shows a firewall as ready also after it has died, or has noticed that it is cut off.
+    const canTakeOver = (id: string): boolean => {
+      const other = this.#site.machine(id).daemon;
+      return Boolean(
+        other?.process.isRunning && other.member.groups[connection.endpoint.group]!.isReady,
+      );
+    };
     const standbys = daemon.state
       .members()
       .filter(
         ({ id, ready }) =>
           ready &&
           id !== host.id &&
+          canTakeOver(id) &&
           world.nowMs - (this.#announcedAtMs.get(`${host.id} ${id}`) ?? 0) > stallMsMax,
       );
     const hasIt = ({ id }: { id: string }): boolean =>
