@@ -34,9 +34,7 @@ export class Successors {
   #hasSteppedBack(id: string, nowMs: number): boolean {
     const sinceMs = this.#unreachableSinceMs.get(id);
     if (sinceMs === undefined) return false;
-    return this.#groups.every(({ beacons, takeoverMs }) => {
-      const silentSinceMs = beacons.peers.get(id)?.atMs ?? sinceMs;
-      return nowMs - silentSinceMs >= takeoverMs + beaconMs;
-    });
+    // The other side may notice the cut a little later.
+    return this.#groups.every(({ takeoverMs }) => nowMs - sinceMs >= takeoverMs + beaconMs);
   }
 }

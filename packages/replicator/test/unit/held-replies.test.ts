@@ -44,7 +44,7 @@ describe('a held reply in mode sync', () => {
     const { cluster, clock, fw1, fw3, stall } = await site(sync);
     fw3.connected = false;
     await clock.advance(silenceMs);
-    expect(fw3.replicator.isReady).toBe(silenceMs < 10_000);
+    expect(fw3.trackFile).toBe(silenceMs < 10_000 ? 1 : 0);
     cluster.elect(leader);
     stall();
     await clock.advance(0);
