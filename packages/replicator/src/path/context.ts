@@ -8,6 +8,7 @@ import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
 import { Admission } from './admission.ts';
 import type { FromPath, GroupSettings, KeyChange, PathSettings } from './channel.ts';
+import { ClosedTuples } from './closed-tuples.ts';
 import { GenerationClock } from './generation-clock.ts';
 import { Hold } from './hold.ts';
 import { NewEntries } from './new-entries.ts';
@@ -55,6 +56,7 @@ export class PathContext {
   readonly feed: NodeFeed;
   readonly records: PendingRecords;
   readonly newEntries: NewEntries;
+  readonly closedTuples = new ClosedTuples();
   /** The reply tuples that two flows have just had. The server may still answer both, so their packets are dropped. */
   readonly clashed: WaitingList<null>;
   deadlineMs: number;

@@ -209,7 +209,9 @@ export class LocalEvents {
 
   #onUpdate(known: Pending | undefined, entry: FlowFields, group: number): number {
     const context = this.#context;
-    const { records, generations } = context;
+    const { records, generations, nowMs } = context;
+    if (isClosedTcp(entry))
+      context.closedTuples.note(this.#key.hash, nowMs - this.#freeze.eventAgeMs(nowMs));
     if (known === undefined) {
       // The epoch may end before a close is committed, and no later packet repeats it.
       const isClosing = isClosingTcp(entry);

@@ -51,6 +51,8 @@ export interface Wanted extends Known {
   /** From the generation: how long ago the connection began, and whether here. Infinite and false if it is not known. */
   readonly ageMs: number;
   readonly isOwn: boolean;
+  /** Packets have closed its tuple on this MASTER after the connection began. */
+  readonly hasClosedHere?: boolean;
 }
 
 /** The result of a look-up: the entry with the flow's key, and another flow's entry that has one of its tuples. */

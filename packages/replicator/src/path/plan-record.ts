@@ -21,13 +21,15 @@ import { isInjectable } from './refused-attributes.ts';
 /** The kernel should have a pending record. It is not committed, so an entry yields to it only if that is sure to be over. */
 export function planRecord(wanted: Wanted, found: Found | null, role: Role): Decision {
   const [flow, record] = [wanted.flow, wanted.record!];
-  const mayHaveClosed = isOfTenure(wanted, role);
+  const hasMissedClose = !record.isLocal && !isClosingTcp(flow) && wanted.hasClosedHere === true;
+  const mayHaveClosed = hasMissedClose || isOfTenure(wanted, role);
   if (found === null) return mayHaveClosed ? lookUp : planExpected(wanted, role);
   const { same, other } = found;
   if (same !== null && mayBeNext(wanted, same, role)) return refuse(Verdict.later);
   if (same !== null && !found.hasRaced && wasReplaced(wanted, same, role))
     return { ...refuse(Verdict.obsolete), reports: 'next' };
   if (mayHaveClosed && (same === null || !sameReply(same, flow))) return refuse(Verdict.obsolete);
+  if (hasMissedClose && same !== null && isClosingTcp(same)) return refuse(Verdict.obsolete);
   // A resumed MASTER's kernel has seen every close, so its open entry is the tuple's next connection.
   if (same && isClosingTcp(flow) && (isNextHandshake(same) || (role.hasResumed && isOpenTcp(same))))
     return refuse(Verdict.obsolete);

@@ -68,6 +68,14 @@ export class Write extends KnownKey implements Wanted, Found {
     return this.#generation > 0 && this.context.generations.isOwn(this.#generation);
   }
 
+  get hasClosedHere(): boolean {
+    const { context, group } = this;
+    if (!context.role(group).isOnlyForwarder) return false;
+    // Another firewall cannot have opened a connection during this one's tenure.
+    const ageMs = this.#generation > 0 ? this.ageMs : context.tenureMs(group);
+    return context.closedTuples.hasClosedSince(this.hash, context.nowMs - ageMs);
+  }
+
   ofRecord(record: Pending): this {
     this.record = record;
     this.hash = record.hash;

@@ -57,6 +57,25 @@ it("an uncommitted close does not hide the tuple's next connection, which a late
   expect(fw2.kernel.get(flowOf()).tcpState).toBe(3);
 });
 
+it('a MASTER refuses a connection that it has seen close, also after its record is gone', async () => {
+  const { clock, fw1, fw2 } = await pair();
+  const groups = [{ ...fw1.settings.groups[0], isOnlyForwarder: true }];
+  fw1.path.onMessage({ kind: 'settings', settings: { ...fw1.settings, groups } });
+  fw2.path.onMessage({ kind: 'settings', settings: { ...fw2.settings, peers: [] } });
+  fw2.kernel.born(flowOf());
+  fw1.kernel.unobserved(flowOf());
+  await clock.advance(100);
+  fw1.kernel.changed(flowOf({ state: 7 }));
+  fw1.kernel.died(flowOf({ state: 7 }));
+  await clock.advance(11_000);
+  fw2.path.onMessage({ kind: 'settings', settings: fw2.settings });
+  await clock.advance(500);
+  expect(fw1.kernel.has(flowOf())).toBe(false);
+  fw2.kernel.born(flowOf());
+  await clock.advance(10);
+  expect(fw1.kernel.has(flowOf())).toBe(true);
+});
+
 it('events for a node that hangs are limited, and their loss is an overrun', async () => {
   const { clock, fw1, fw2 } = await pair();
   const overruns = () =>
