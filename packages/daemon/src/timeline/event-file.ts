@@ -47,7 +47,7 @@ export class EventFile {
     });
     const lines = text
       .slice(-2 * fileBytesMax)
-      .split('\n')
+      .split(/[\r\n]/)
       .map((it) => it.trim());
     for (const [at, line] of lines.entries()) {
       const event = eventOf(line);

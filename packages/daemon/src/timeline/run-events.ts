@@ -37,23 +37,8 @@ export class RunEvents {
     const lastBoot = marked?.trim() || lastStart?.details['boot'];
     const hasBooted = lastBoot !== undefined && lastBoot !== run.boot;
     const sentences = [this.#startText(run, hasBooted, stop)];
-    if (marked !== null) {
-      const { node } = this.#store;
-      const crash = hasBooted
-        ? `${node} lost power or crashed`
-        : `raftwalld was killed or crashed on ${node}`;
-      const isTimed = lastStart !== undefined && aliveAtMs >= lastStart.atMs;
-      this.#store.add({
-        kind: 'stop',
-        topic: 'crash',
-        severity: 'error',
-        atMs: isTimed ? aliveAtMs : Date.now() - 1,
-        message: isTimed
-          ? `${crash}. This is the last time that it is known to have run.`
-          : `${crash}, at an unknown time before this.`,
-        details: { clean: false },
-      });
-    }
+    const isTimed = lastStart !== undefined && aliveAtMs >= lastStart.atMs;
+    if (marked !== null) this.#noteCrash(hasBooted, isTimed ? aliveAtMs : null);
     const version = lastStart?.details['version'] ?? run.version;
     if (version !== run.version) sentences.push(`The version before was ${version}.`);
     else if (stop !== null && stop.details['config'] !== run.config)
@@ -89,6 +74,36 @@ export class RunEvents {
     await rm(this.#marker)
       .then(() => syncDirectory(dirname(this.#marker)))
       .catch(() => {});
+  }
+
+  #noteCrash(hasBooted: boolean, aliveAtMs: number | null): void {
+    const { node } = this.#store;
+    const crash = hasBooted
+      ? `${node} lost power or crashed`
+      : `raftwalld was killed or crashed on ${node}`;
+    const event = {
+      kind: 'stop',
+      topic: 'crash',
+      severity: 'error',
+      details: { clean: false },
+    } as const;
+    const nowMs = Date.now();
+    if (aliveAtMs === null) {
+      this.#store.add({
+        ...event,
+        atMs: nowMs - 1,
+        message: `${crash}, at an unknown time before this.`,
+      });
+      return;
+    }
+    // It must not be listed before what that run has recorded.
+    const own = this.#store.recent().filter((it) => !it.isCopy && it.atMs < nowMs);
+    const atMs = own.reduce((lastMs, it) => Math.max(lastMs, it.atMs + 1), aliveAtMs);
+    this.#store.add({
+      ...event,
+      atMs,
+      message: `${crash}. This is the last time that it is known to have run.`,
+    });
   }
 
   #startText({ version }: Run, hasBooted: boolean, stop: StoredEvent | null): string {

@@ -195,3 +195,24 @@ it('names a lost route, a killed daemon, a power loss and the authors of deletes
     },
     addServers,
   ));
+
+it('names a port without a carrier, a drain and a removed member', () =>
+  withCluster(
+    { ...gatewaySite(), firewalls: 3 },
+    async (cluster) => {
+      const [fw1] = cluster.firewalls;
+      await carryTraffic(cluster);
+      await fw1.namespace.ip(['link set eth1 down']);
+      await expectEvent(fw1, /from fw1\. eth1 of fw1 is down, or has no carrier\. Outage/);
+      await fw1.namespace.ip(['link set eth1 up']);
+      await expectHealthy(cluster);
+      const { id, raftwall } = await cluster.waitActive();
+      await raftwall.command(['drain']);
+      await expectEvent(fw1, new RegExp(`An operator drained ${id}`));
+      await expectEvent(fw1, new RegExp(`from ${id}\\. ${id} was drained`));
+      await fw1.raftwall.command(['members', 'remove', id]);
+      await expectEvent(fw1, new RegExp(`The member ${id} was removed`));
+      console.log(await fw1.raftwall.command(['events']));
+    },
+    addServers,
+  ));

@@ -20,6 +20,7 @@ function report({ node }, findings, onPath = findings) {
     stop: () => undefined,
     failures: findings.filter(({ state }) => state === 'fails'),
     statusOf: (id) => (id === node.id ? statusOf([], findings, new Map()) : undefined),
+    masterFault: { current: () => null },
     flowFindings: () => ({ of: () => onPath }),
   };
 }

@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { RunEvents } from '../../../src/timeline/run-events.ts';
-import { newDirectory, openStore } from './stores.ts';
+import { messagesOf, newDirectory, openStore } from './stores.ts';
 
 const run = { boot: 'a', version: '0.5.0', config: 'c' };
 
@@ -28,4 +28,16 @@ it.each([
   expect(store.ofKind('stop').at(-1)?.message ?? '').toMatch(stop);
   expect(store.ofKind('start').at(-1).message).toMatch(start);
   expect(second.followsCrash).toBe(followsCrash);
+});
+
+it('a crash is listed after the last event of its run, although the last sync is older', async () => {
+  const directory = newDirectory();
+  const store = await openStore(directory);
+  store.add({ kind: 'start', message: 'started', atMs: Date.now() - 9_000 });
+  store.add({ kind: 'delete', message: 'deleted', atMs: Date.now() - 5_000 });
+  writeFileSync(`${directory}/running`, 'a\n');
+  const runs = new RunEvents(store, directory);
+  await runs.start(run, Date.now() - 7_000);
+  await runs.end();
+  expect(messagesOf(store).join()).toMatch(/^started,deleted,raftwalld was killed/);
 });
