@@ -127,7 +127,7 @@ export const failoverKinds = {
     title: 'Split brain',
     isSelfExplanatory: true,
     cause:
-      'VRRP advertisements are blocked between the firewalls. Only the flows of the active node are replicated.',
+      'VRRP advertisements are blocked between the firewalls. Only one MASTER is the active node. The other sends its new flows there, if the member link works.',
     remedy:
       'Accept IP protocol 112 on the VRRP interfaces, and check that the switches pass multicast to 224.0.0.18 and ff02::12.',
     risksSessions: true,

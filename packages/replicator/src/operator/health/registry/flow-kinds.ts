@@ -85,7 +85,8 @@ export const flowKinds = {
   'flows-not-replicated': {
     severity: 'warning',
     title: 'Some flows are not replicated',
-    cause: 'The replication filter excludes them, or they depend on an address of one firewall.',
+    cause:
+      'They depend on an address of one firewall, or capture.filter excludes them. Excluded flows raise no alert.',
     remedy:
       'Use a VIP for NAT, and widen capture.filter if these flows should survive. `raftwall explain` gives the reason for each flow.',
     isUnlogged: true,

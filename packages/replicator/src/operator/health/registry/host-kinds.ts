@@ -46,7 +46,7 @@ export const hostKinds = {
     ...error,
     title: 'A conntrack table is nearly full',
     cause:
-      'It is above 90 % of its limit. A standby then stops writing replicated flows to its kernel. At the limit, the active firewall refuses new connections.',
+      'It is above 90 % of its limit. A standby is then not ready. It adds only ASSURED flows to its kernel, and none from 97 %. At the limit, the active firewall refuses new connections.',
     remedy: 'Raise nf_conntrack_max and kernel.maxEntries on all firewalls.',
     risksSessions: false,
     localCheck: 'kernel.room',
@@ -165,7 +165,7 @@ export const hostKinds = {
     cause:
       'While SELinux is enforcing, keepalived cannot use it, unless your own policy allows that.',
     remedy:
-      'Keep the FIFO and the track files in /var/lib/raftwall/keepalived, load the SELinux module raftwall.cil, and relabel the directory.',
+      'Keep the FIFO and the track files in /var/lib/raftwall/keepalived, load the SELinux module raftwall.cil, and relabel the directory. install.md in the manual has the two commands.',
     risksSessions: false,
     localCheck: 'keepalived.selinux',
   },

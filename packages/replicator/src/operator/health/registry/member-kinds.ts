@@ -147,8 +147,8 @@ export const memberKinds = {
     title: 'The cluster has two voters',
     isSelfExplanatory: true,
     cause:
-      'While one of the two is down, you cannot change members, settings or tokens. If the other then loses power too, the sessions that opened in its last seconds are lost. With a large table, that period can be minutes.',
-    remedy: `${pairFailover} A witness is a third member that only votes. Add one to keep the quorum while a firewall is down, and to decide which firewall is active if both are MASTER.`,
+      'While one of the two is down, you cannot add members or change cluster settings, and changes of API tokens apply only locally. If the other then loses power too, the sessions that opened in its last seconds are lost. With a large table, that period can be minutes.',
+    remedy: `${pairFailover} A witness is a third member that votes and stores the flows, but carries no traffic. Add one to keep the quorum while a firewall is down.`,
     isAdvice: true,
     risksSessions: false,
     check: 'cluster.voters',

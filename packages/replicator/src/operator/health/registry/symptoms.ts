@@ -79,7 +79,7 @@ export const symptoms: readonly Symptom[] = [
       ['Its keepalived does not work.', see('keepalived-stopped', 'keepalived-hung', 'vrrp-fault')],
       [
         'On the MASTER, raftwalld has crashed or the member link is down.',
-        'The MASTER keeps the VIPs on purpose, because only it has the newest flows. Start raftwalld, or repair the link. To force a move, stop keepalived on the MASTER. That breaks the connections that opened since the failure.',
+        'The MASTER keeps the VIPs on purpose, because only it has the newest flows. Start raftwalld, or repair the link. To force a move, stop keepalived on the MASTER. The connections that opened since the failure then stall, at least until replication works again.',
       ],
       [
         '`raftwall transfer` is refused because of a VRRP priority.',
@@ -121,8 +121,12 @@ export const symptoms: readonly Symptom[] = [
   {
     heading: 'Both firewalls are MASTER',
     firstStep:
-      'Run `tcpdump -ni INTERFACE proto 112` on both firewalls, with the interface of the VIPs. Each should receive the VRRP advertisements of the other. To end the conflict at once, stop keepalived on the firewall that `raftwall status` does not show as active.',
+      'Run `tcpdump -ni INTERFACE proto 112` on both firewalls, with the interface of the VIPs. Each should receive the VRRP advertisements of the other. To end the conflict at once, stop keepalived on the firewall that `raftwall status` does not show as active. Leave raftwalld running, and start keepalived again after the repair.',
     cases: [
+      [
+        'The member link is down too, so `status` reports no quorum on both.',
+        'Look up a VIP in the ARP table of a router or client. Keep the firewall with that MAC address, if it reaches all your networks, and stop keepalived on the other. If hosts still send to the stopped one, restart keepalived on the one that you kept. Do not remove a member.',
+      ],
       [
         'The advertisements of the other firewall do not arrive.',
         `Check the VLAN, the switch ports and \`unicast_peer\`. ${see('split-brain', 'path-failed')}`,
@@ -153,7 +157,7 @@ export const symptoms: readonly Symptom[] = [
       ['The exit status is 74, and the disk is full.', 'Free some space, and start raftwalld.'],
       [
         'The exit status is 74, and the log reports damaged data.',
-        'Check the disk. If the other members have a quorum, [rejoin](#rejoin). Otherwise see [backup and recovery](backup.md).',
+        'Check the disk. In a pair, or if the other members have a quorum, [rejoin](#rejoin). Otherwise see [backup and recovery](backup.md).',
       ],
       ['The log has EADDRINUSE.', 'Another program uses the port. `ss -ltnp` names it.'],
       [

@@ -15,7 +15,7 @@ Each problem has a code, such as \`no-quorum\`. The entries below give its cause
 A line \`effect:\` in \`status\` is a result of the problem above it, so fix that problem first.
 
 Names with dots, such as capture.filter, are [keys of raftwall.yaml](../reference/config.md). The *member link* is the network over which the members replicate.
-A *resync* is a full comparison of a kernel with the replicated table, which repairs the differences. [Concepts](../concepts.md) explains the other terms.`;
+A *resync* is a comparison of a kernel with the replicated table, which repairs the differences. [Concepts](../concepts.md) explains the other terms.`;
 
 const aboutReports = `## Where and when problems appear
 
@@ -45,7 +45,7 @@ const chapters = {
 
 const rejoinSteps = `## Rejoin
 
-A member that cannot use its data must join the cluster again. The other members need a quorum for that. Log in to that member, ${rejoin}.`;
+A member that cannot use its data must join the cluster again. The other members need a quorum for that. In a pair, add --force to the step that removes the member instead. Log in to that member, ${rejoin}.`;
 
 function symptomLink({ heading }: Symptom): string {
   return `- [${heading}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
