@@ -31,7 +31,7 @@ export function loneMemberTexts(
       remedy: `Fix the handshake with ${partner}. Only if ${partner} has lost its data, remove it here with --force first.`,
     };
   return {
-    cause: `A pair replicates and stores sessions only while both members run. Traffic goes on, and ${partner} catches up when it returns.`,
+    cause: `A pair replicates sessions only while both members run. Traffic goes on, and ${partner} catches up when it returns.`,
     remedy: `Repair ${partner} or its link. If it is lost permanently, run \`raftwall members remove ${partner} --force\` on ${node}.`,
   };
 }
