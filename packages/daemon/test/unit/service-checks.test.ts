@@ -78,6 +78,7 @@ it.each<[string, Machine]>([
 it.each<[string, Machine, string]>([
   ['raftwalld, without its guards', { units: { raftwalld: disabled() } }, 'enable raftwalld'],
   ['a masked guard', { units: { 'raftwall-boot': running('masked') } }, 'unmask raftwall-boot'],
+  ['a unit with only an alias', { units: { nftables: running('indirect') } }, 'enable nftables'],
   ['the routing daemon', { units: { frr: disabled() }, setup: { hasRouting: true } }, 'enable frr'],
   [
     'units that only want each other',

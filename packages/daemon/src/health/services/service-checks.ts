@@ -83,7 +83,7 @@ async function notEnabled(name: string, unit: Unit, role: ServiceRole, host: Hos
     return doubt(`${found}. Check that ${script} ${role.job ?? 'starts it'}.`);
   }
   // A static, generated or transient unit cannot be enabled, so another program has started it.
-  const canBeEnabled = /^(disabled|linked|enabled-runtime)/.test(unit.fileState);
+  const canBeEnabled = /^(disabled|indirect|linked|enabled-runtime)/.test(unit.fileState);
   if (role.name === 'other' || !canBeEnabled)
     return doubt(`${found}. Check that this is intended.`);
   const remedy = `systemctl enable ${name}`;

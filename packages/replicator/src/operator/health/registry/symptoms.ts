@@ -121,11 +121,11 @@ export const symptoms: readonly Symptom[] = [
   {
     heading: 'Both firewalls are MASTER',
     firstStep:
-      'Run `tcpdump -ni INTERFACE proto 112` on both firewalls, with the interface of the VIPs. Each should receive the VRRP advertisements of the other. To end the conflict at once, stop keepalived on the firewall that `raftwall status` does not show as active. Leave raftwalld running, and start keepalived again after the repair.',
+      'Run `tcpdump -ni INTERFACE proto 112` on both firewalls, with the interface of the VIPs. Each should receive the VRRP advertisements of the other. To end the conflict at once, keep a firewall that reaches all your networks, and stop keepalived on the other. If both do, keep the one that `raftwall status` shows as active. Hosts may be using either, so if some still send to the stopped one, restart keepalived on the one that you kept. Leave raftwalld running, and start keepalived again after the repair.',
     cases: [
       [
         'The member link is down too, so `status` reports no quorum on both.',
-        'Look up a VIP in the ARP table of a router or client. Keep the firewall with that MAC address, if it reaches all your networks, and stop keepalived on the other. If hosts still send to the stopped one, restart keepalived on the one that you kept. Do not remove a member.',
+        'Look up a VIP in the ARP table of a router or client. Keep the firewall with that MAC address, if it reaches all your networks, and stop keepalived on the other. Do not remove a member.',
       ],
       [
         'The advertisements of the other firewall do not arrive.',
@@ -154,7 +154,10 @@ export const symptoms: readonly Symptom[] = [
         'The exit status is 78.',
         'The configuration has an error. `raftwalld --check` prints the key and the allowed values.',
       ],
-      ['The exit status is 74, and the disk is full.', 'Free some space, and start raftwalld.'],
+      [
+        'The exit status is 74, and the disk is full.',
+        'Free some space, but keep the files in /var/lib/raftwall. Then start raftwalld.',
+      ],
       [
         'The exit status is 74, and the log reports damaged data.',
         'Check the disk. In a pair, or if the other members have a quorum, [rejoin](#rejoin). Otherwise see [backup and recovery](backup.md).',
@@ -194,7 +197,7 @@ export const symptoms: readonly Symptom[] = [
   {
     heading: 'A firewall does not work after a reboot',
     firstStep:
-      'Run `systemctl --failed` and `raftwall status` on that firewall. Before the next reboot, run `raftwall drain`: it checks that the services will start.',
+      'Run `systemctl --failed` and `raftwall status` on that firewall. Before the next [reboot](reboot.md), run `raftwall drain`: it checks that the services will start.',
     cases: [
       [
         'The rules are missing, or keepalived or raftwalld does not run.',
