@@ -200,7 +200,10 @@ function addSnapshots(add: Add, choose: Choose): void {
     );
   add('reset', "move this member's data aside, so that it can join again; stop raftwalld first")
     .option('--config <file>', "raftwalld's configuration", CONFIG_DEFAULT)
-    .option('--yes', 'confirm that the other members have a quorum')
+    .option(
+      '--yes',
+      'confirm that the other firewall of a pair works, or that the other members have a quorum',
+    )
     .action(({ config, yes }: { config: string; yes?: true }, command: Command) =>
       choose(
         fromReset((it) => it.reset(config, yes === true)),

@@ -10,6 +10,7 @@ import type { FileChange } from '../setup/file-changes.ts';
 import { removalChanges } from '../setup/keepalived-removal.ts';
 import { hasVip, inspectMachine, type Machine, readConfig } from '../setup/machine.ts';
 import type { CommonOptions } from '../setup/procedure.ts';
+import { removalStep } from '../setup/removal-step.ts';
 import { Services } from '../setup/services.ts';
 import { clientOf, usesKeepalived } from '../setup/startup.ts';
 import { editStep, runSteps, type Step, serviceStep } from '../setup/steps.ts';
@@ -78,13 +79,7 @@ function clusterSteps(
   { node: { id }, vrrp, routing, steering, failover }: DaemonConfig,
   status: NodeStatus | null,
 ): Step[] {
-  if (status === null)
-    return [
-      {
-        text: `On another member, if it still lists ${id}: raftwall members remove ${id}`,
-        run: null,
-      },
-    ];
+  if (status === null) return [{ text: removalStep(id), run: null }];
   if (status.members.length === 1 || status.members.every((it) => it.id !== id)) return [];
   if (!status.quorum)
     throw new CommandError(

@@ -8,6 +8,7 @@ import { CommandError, UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { jsonText } from '../output/table.ts';
 import { type Move, moveAside } from '../setup/data-directory.ts';
+import { removalStep } from '../setup/removal-step.ts';
 import { allOrNothing } from '../setup/undo.ts';
 
 /**
@@ -18,7 +19,7 @@ export function reset(file: string, isSure: boolean): Run {
   return async ({ terminal, json }) => {
     if (!isSure) {
       throw new UsageError(
-        'reset moves the data of this member aside. It can return only if the other members have a quorum. To confirm, add --yes',
+        'reset moves the data of this member aside. To join again, it needs the other firewall of a pair, or a quorum of a larger cluster. To confirm, add --yes',
       );
     }
     const { config } = await readConfigFile(file).catch((cause: Error) => {
@@ -62,10 +63,6 @@ async function requireStopped({ api }: DaemonConfig): Promise<void> {
   throw new CommandError(`raftwalld is running: it listens on ${api.socket}`, next);
 }
 
-function removalStep({ node }: DaemonConfig): string {
-  return `On a working member, if it still lists ${node.id}: raftwall members remove ${node.id}`;
-}
-
 function joinSteps(config: DaemonConfig): readonly string[] {
   const { node } = config;
   const options = [
@@ -73,7 +70,7 @@ function joinSteps(config: DaemonConfig): readonly string[] {
     ...(node.witness ? ['--witness'] : []),
   ];
   return [
-    removalStep(config),
+    removalStep(node.id),
     'On a working member: raftwall token create',
     `Here: raftwall join TOKEN ${options.join(' ')}`,
     'If you had edited raftwall.yaml, compare it with the old one. Then delete the moved files.',
@@ -83,7 +80,7 @@ function joinSteps(config: DaemonConfig): readonly string[] {
 function manualSteps(config: DaemonConfig): readonly string[] {
   const { id } = config.node;
   return [
-    removalStep(config),
+    removalStep(id),
     'Here: systemctl start raftwalld',
     `On a working member: raftwall members add ${id} ${memberAddress(config)} --wait 120`,
     `On a working member: raftwall members promote ${id}`,

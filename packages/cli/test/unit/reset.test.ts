@@ -39,6 +39,15 @@ it('moves the configuration and the replicated data aside, and keeps keys and tr
   });
 });
 
+it.each(['join', 'a manual setup'])('after %s, gives steps that work in a pair', async (setup) => {
+  const { reset, path } = member('join: true');
+  if (setup !== 'join') rmSync(path('data/setup.json'));
+  expect((await reset()).err).toContain('the other firewall of a pair');
+  expect((await reset('--yes')).out).toMatch(
+    /1\. .*in a pair, add --force.*: raftwall members remove fw2$/m,
+  );
+});
+
 it('changes nothing without --yes, or while raftwalld listens', async () => {
   const { reset, missing, path } = member();
   expect((await reset()).code).toBe(2);

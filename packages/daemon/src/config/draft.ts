@@ -14,7 +14,10 @@ import { vrrpFields } from './vrrp-options.ts';
 
 /** The sections of the file, in the order of the reference. */
 export const configFields = {
-  cluster: required('Settings that must be equal on all members.', mapping(clusterFields)),
+  cluster: required(
+    'Settings of the cluster. Except for `members` and `pathChecks`, they must be equal on all members.',
+    mapping(clusterFields),
+  ),
   node: required('Settings of this node.', mapping(nodeFields)),
   peers: required('Links between the members: `insecure: true` or `tls`.', mapping(peersFields)),
   api: defaulted('The admin API.', mapping(apiFields), {}),

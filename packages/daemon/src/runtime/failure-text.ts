@@ -6,7 +6,7 @@ const NO_PERMISSION =
 const BAD_PATH = 'Check this path in the configuration.';
 const OTHER_RELEASE = 'Install the release of raftwall that wrote the data directory.';
 const JOIN_AGAIN =
-  'Check the disk. If the other members have a quorum, run `raftwall reset --yes`, and follow the steps that it prints. Otherwise see operations/backup.md in the manual.';
+  'Check the disk. In a pair, or if the other members have a quorum, run `raftwall reset --yes`, and follow the steps that it prints. Otherwise see operations/backup.md in the manual.';
 
 /** The next step after a failure that an operator can fix, by the error's code. */
 const REMEDIES: Readonly<Record<string, string>> = {

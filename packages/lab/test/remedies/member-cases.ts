@@ -126,7 +126,7 @@ export const memberCases: readonly RemedyCase[] = [
       writeFileSync(file, readFileSync(file).fill(0xa5, 200, 208));
       return await fw1.type('raftwalld').catch(String);
     },
-    remedy: /If the other members have a quorum, run `(.+?)`/,
+    remedy: /In a pair, or if the other members have a quorum, run `(.+?)`/,
     apply: (site, reset) => site.rejoin(site.fw1, [reset], site.fw2),
   },
   {

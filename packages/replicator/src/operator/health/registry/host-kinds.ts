@@ -266,7 +266,7 @@ export const hostKinds = {
     severity: 'warning',
     title: 'A clock is not synchronized',
     cause:
-      'Replication does not depend on it, but times in the logs and the failover history may be wrong.',
+      'Replication does not depend on it, but times in the logs and the failover history may be wrong. After a reboot of all firewalls, a wrong clock can prevent the restore of sessions from disk.',
     remedy: 'Run an NTP client on every member.',
     isDoctorOnly: true,
     risksSessions: false,

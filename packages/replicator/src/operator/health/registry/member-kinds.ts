@@ -93,7 +93,7 @@ export const memberKinds = {
     title: 'A member has another cluster name',
     isSelfExplanatory: true,
     cause: 'cluster.name differs between the two nodes, so they refuse each other.',
-    remedy: `Correct cluster.name on the firewall that differs from the majority. Then ${rejoin}.`,
+    remedy: `Correct cluster.name on the firewall that has the wrong name. Then ${rejoin}.`,
     isConnection: true,
     risksSessions: false,
     check: 'cluster.members',

@@ -7,4 +7,4 @@ export const allowAsymmetry =
   'Set `replication.asymmetric: true` and run `systemctl restart raftwalld` on every firewall, one at a time. If all firewalls are on the same Ethernet segments, add the section steering to raftwall.yaml instead.';
 export const accept = 'If the difference is intended, list it in comparison.ignore.';
 export const pairFailover =
-  'A pair fails over without a witness only in the VRRP modes follow and lead.';
+  'A pair needs a witness to fail over only in the VRRP mode strict, or without VRRP.';

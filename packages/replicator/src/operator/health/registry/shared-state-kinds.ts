@@ -48,7 +48,7 @@ export const sharedStateKinds = {
     title: 'A poll can make `ipset swap` fail',
     isSelfExplanatory: true,
     cause:
-      'raftwalld lists each replicated ipset regularly, and the kernel refuses a swap while a large ipset is being listed. raftwalld waits while a script fills a new set. The swap can still fail if the script pauses before it, or runs for over 10 s.',
+      'raftwalld lists each replicated ipset regularly, and the kernel refuses a swap while a large ipset is being listed. raftwalld postpones its listing while a script fills the temporary set for a swap. The swap can still fail if the script pauses before it, or runs for over 10 s.',
     remedy: 'Have the script repeat a swap that fails.',
     risksSessions: false,
   },

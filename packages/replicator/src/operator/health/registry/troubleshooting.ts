@@ -45,7 +45,7 @@ const chapters = {
 
 const rejoinSteps = `## Rejoin
 
-A member that cannot use its data must join the cluster again. The other members need a quorum for that. In a pair, add --force to the step that removes the member instead. Log in to that member, ${rejoin}.`;
+A member that cannot use its data must join the cluster again. Log in to that member, ${rejoin}. In a cluster of three or more, the other members need a quorum for these steps.`;
 
 function symptomLink({ heading }: Symptom): string {
   return `- [${heading}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
