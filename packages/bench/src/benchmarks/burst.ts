@@ -99,6 +99,7 @@ async function measure(lab: Lab, source: PacketSource, options: Options): Promis
     lostQueries: udp.lost,
     lostPercent: udp.percent,
     oldestQuery: udp.oldestMs,
+    skippedQueries: udp.skipped,
     sessionsReached: tcp.reached,
     lostSessions: tcp.lost,
     oldestSession: tcp.oldestMs,

@@ -17,6 +17,8 @@ export interface Loss {
   readonly percent: number;
   /** From the time at which the oldest lost flow was due to be open, so a late source cannot lower it. 0 without a loss. */
   readonly oldestMs: number;
+  /** Lost flows that are older than one that arrived. A mere backlog leaves none. */
+  readonly skipped: number;
   /** Flows a second that really opened. */
   readonly reached: number;
 }
@@ -32,6 +34,7 @@ export function lossOf({ load, elapsedMs, opened, standbys }: Outcome): Loss {
     lost,
     percent: (100 * lost) / opened.size,
     oldestMs: lost === 0 ? 0 : firstAgeMs - (1_000 * oldest) / load.perSecond,
+    skipped: Math.max(...standbys.map((it) => opened.missingIn(it, it.last))),
     reached: (1_000 * opened.size) / firstAgeMs,
   };
 }

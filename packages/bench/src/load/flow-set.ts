@@ -30,10 +30,10 @@ export class FlowSet {
     return ((this.#bits[number >>> 3] ?? 0) & (1 << (number & 7))) !== 0;
   }
 
-  /** How many of these the other one lacks. */
-  missingIn(other: FlowSet): number {
+  /** How many of these the other one lacks, below the number `end`. */
+  missingIn(other: FlowSet, end: number = this.#last + 1): number {
     let missing = 0;
-    for (let number = 0; number < 8 * this.#bits.length; number += 1) {
+    for (let number = 0; number < end; number += 1) {
       if (this.has(number) && !other.has(number)) missing += 1;
     }
     return missing;

@@ -25,6 +25,7 @@ describe('the loss of a burst', () => {
       lost: 10,
       percent: 5,
       oldestMs: 1_500,
+      skipped: 1,
       reached: 100,
     });
   });
@@ -35,6 +36,7 @@ describe('the loss of a burst', () => {
       lost: 0,
       percent: 0,
       oldestMs: 0,
+      skipped: 0,
       reached: 50,
     });
   });
