@@ -75,7 +75,7 @@ export const differenceKinds = {
     isSelfExplanatory: true,
     cause: 'The members treat the same flows differently, so a failover may lose some.',
     remedy:
-      'Set the same value on all members, and restart raftwalld on one at a time. For a cluster setting, `raftwall config apply` does that without a restart.',
+      'Set the same value on all members, and restart raftwalld on one at a time. For a cluster setting, `raftwall config apply` sets it everywhere without a restart.',
     risksSessions: true,
     check: 'members.config',
   },
@@ -153,7 +153,7 @@ export const differenceKinds = {
     title: 'Two firewalls can give out the same NAT port',
     isSelfExplanatory: true,
     cause:
-      'Several firewalls forward, so two flows can get the same address and port. One of them is then deleted.',
+      'Several firewalls forward, so two flows can get the same address and port. One of the flows is then deleted.',
     remedy:
       'On each firewall, load the output of `raftwall nat-rules INTERFACE ADDRESS --source PREFIX` with `nft -f`, and remove the rules that it replaces.',
     risksSessions: false,

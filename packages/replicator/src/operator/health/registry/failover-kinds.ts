@@ -47,7 +47,9 @@ const readinessReasons: Readonly<Record<NotReadyReason, Partial<ProblemKind>>> =
   'no-forwarding': {
     remedy: 'Turn forwarding on there with `sysctl -w`, and put that into /etc/sysctl.d.',
   },
-  'no-capacity': { remedy: 'Raise nf_conntrack_max and kernel.maxEntries on that firewall.' },
+  'no-capacity': {
+    remedy: 'Raise nf_conntrack_max on that firewall, and kernel.maxEntries if you have set it.',
+  },
   'shared-state': {
     remedy:
       'Declare each replicated set there as on the active firewall, and wait until it is filled.',
@@ -205,7 +207,7 @@ export const failoverKinds = {
     cause:
       'The program in failover.hook returned an error or timed out, so the traffic may not follow the active node.',
     remedy:
-      'Check that the user of raftwalld can run the program, and that it exits with 0 within failover.timeoutMs. raftwalld runs the program again every 2 s.',
+      'Check that the user of raftwalld can run the program, and that the program exits with 0 within failover.timeoutMs. raftwalld runs the program again every 2 s.',
     isShared: true,
     blocksTakeover: true,
     risksSessions: true,
@@ -226,7 +228,7 @@ export const failoverKinds = {
     title: 'The VIPs are on no firewall, or on several',
     cause: 'The failover manager is moving them, has stopped them, or has a split brain.',
     remedy:
-      'Use the failover manager, such as Pacemaker, to start the VIPs on exactly one firewall. Check that cluster.virtualAddresses lists the addresses that it moves.',
+      'Use the failover manager, such as Pacemaker, to start the VIPs on exactly one firewall. Check that cluster.virtualAddresses lists the addresses that the manager moves.',
     risksSessions: true,
     follows: [{ codes: ['connection'], scope: 'other-firewall', effectReasons: ['none'] }],
     showAfterMs: momentMs,

@@ -136,7 +136,7 @@ export const flowKinds = {
     title: 'Traffic is asymmetric',
     isSelfExplanatory: true,
     cause:
-      'The routes lead the two directions of a flow through different firewalls. The second one lacks the flow and drops its replies, so new sessions do not open.',
+      'The routes lead the two directions of a flow through different firewalls. The firewall that gets the replies lacks the flow and drops them, so new sessions do not open.',
     remedy: `${allowAsymmetry} Or route both directions through one firewall; this problem then ends after 5 minutes.`,
     isShared: true,
     alert: 'RaftwallAsymmetricTraffic',
@@ -146,7 +146,7 @@ export const flowKinds = {
     severity: 'error',
     title: 'Traffic between two MASTERs is in no traffic group',
     cause:
-      'The client and the server have their gateways on different firewalls. No group in vrrp.groups selects their networks, so their flows are not replicated. The second firewall lacks the flow and drops its replies, so new sessions do not open.',
+      'The client and the server have their gateways on different firewalls. No group in vrrp.groups selects their networks, so their flows are not replicated. The firewall that gets the replies lacks the flow and drops them, so new sessions do not open.',
     remedy:
       'In raftwall.yaml of every member, add each network to select.prefixes of the group that has the gateway VIP of that network. On the firewalls, also set `replication.asymmetric: true`. Then run `systemctl stop raftwalld` on all members, and `systemctl start raftwalld` on all.',
     isShared: true,

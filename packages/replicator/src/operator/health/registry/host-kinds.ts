@@ -47,7 +47,7 @@ export const hostKinds = {
     title: 'A conntrack table is nearly full',
     cause:
       'It is above 90 % of its limit. A standby is then not ready. It adds only ASSURED flows to its kernel, and none from 97 %. At the limit, the active firewall refuses new connections.',
-    remedy: 'Raise nf_conntrack_max and kernel.maxEntries on all firewalls.',
+    remedy: 'Raise nf_conntrack_max on all firewalls, and kernel.maxEntries if you have set it.',
     risksSessions: false,
     localCheck: 'kernel.room',
   },
@@ -78,7 +78,7 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause: "conntrackd and raftwalld write each other's flows back, which breaks sessions.",
     remedy:
-      'To replace conntrackd, run `raftwall retire-conntrackd` on each firewall. To keep it, set kernel.apply to false.',
+      'To replace conntrackd, run `raftwall retire-conntrackd` on each firewall. To keep conntrackd, set kernel.apply to false.',
     risksSessions: true,
     localCheck: 'conntrackd.running',
   },
@@ -118,7 +118,7 @@ export const hostKinds = {
     isSelfExplanatory: true,
     cause: 'nf_conntrack_max, nf_conntrack_buckets or the event buffer may not suffice under load.',
     remedy:
-      'Raise nf_conntrack_max to kernel.maxEntries, and nf_conntrack_buckets to a quarter of that. Leave kernel.eventBufferBytes at its default. If raftwalld runs in a container, raise net.core.rmem_max on the host to that size.',
+      'Raise nf_conntrack_max to kernel.maxEntries, if that key is set. Raise nf_conntrack_buckets to a quarter of nf_conntrack_max. Leave kernel.eventBufferBytes at its default. If raftwalld runs in a container, raise net.core.rmem_max on the host to kernel.eventBufferBytes.',
     risksSessions: false,
     reasons: checksOf('kernel', ['buckets', 'event-buffer', 'room']),
   },
@@ -163,7 +163,7 @@ export const hostKinds = {
     ...advice,
     title: 'The FIFO or a track file has the wrong SELinux type',
     cause:
-      'While SELinux is enforcing, keepalived cannot use it, unless your own policy allows that.',
+      'While SELinux is enforcing, keepalived cannot use that file, unless your own policy allows that.',
     remedy:
       'Keep the FIFO and the track files in /var/lib/raftwall/keepalived, load the SELinux module raftwall.cil, and relabel the directory. install.md in the manual has the two commands.',
     risksSessions: false,
@@ -276,7 +276,8 @@ export const hostKinds = {
     severity: 'warning',
     title: 'A planned change is in progress',
     cause: 'A start, stop, reload, join, leave, transfer, drain or trial step is not complete.',
-    remedy: 'Finish the change or wait for its end, before you take another firewall down.',
+    remedy:
+      'Take no other firewall down until the change is complete, or until you have ended the drain.',
     isDoctorOnly: true,
     risksSessions: false,
     localCheck: 'cluster.planned',

@@ -8,9 +8,9 @@ export const memberKinds = {
     title: 'No quorum',
     isSelfExplanatory: true,
     cause:
-      'This node cannot reach a majority of the voting members, or they have not elected a leader yet. No flow is replicated. The firewalls keep forwarding, except in the VRRP mode strict.',
+      'This node cannot reach a majority of the voting members, or they have not elected a leader yet. New flows are not committed, so a failover can lose them. The firewalls keep forwarding, except in the VRRP mode strict.',
     remedy:
-      'Start raftwalld on the other members, and check the member link. The next steps are only for members that will never return. In a pair, run `raftwall members remove ID --force` on the remaining firewall, with the id of the lost one. In a larger cluster, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the steps that it prints.',
+      'Start raftwalld on the other members, and check the member link. The next steps are only for members that will never return. In a pair, run `raftwall members remove ID --force` on the remaining firewall, with the id of the lost one. In a larger cluster, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the printed steps.',
     alert: 'RaftwallNoQuorum',
     follows: [{ codes: ['connection'], scope: 'lost-majority' }],
     risksSessions: true,
@@ -81,8 +81,8 @@ export const memberKinds = {
     title: "A member's address has changed",
     isSelfExplanatory: true,
     cause:
-      'The cluster keeps the address with which the member was added. Editing cluster.members does not change it.',
-    remedy: `Restore the old address of that firewall. To keep the new one, ${rejoin}.`,
+      'The cluster keeps the address with which the member was added. Editing cluster.members does not change that address.',
+    remedy: `Restore the old address of that firewall. To keep the new one, ${rejoin}. Use the new address in those steps.`,
     isConnection: true,
     showAfterMs: momentMs,
     risksSessions: false,
@@ -125,7 +125,7 @@ export const memberKinds = {
     title: 'The handshake with a member fails',
     isSelfExplanatory: true,
     cause:
-      'The two nodes differ in peers.tls, node.id, vrrp.groups or version. It also happens if this node is not a member, or if the data directory of one node was emptied or recovered.',
+      'The two nodes differ in peers.tls, node.id, vrrp.groups or version. The handshake also fails if this node is not a member, or if the data directory of one node was emptied or recovered.',
     remedy: `Correct the setting that the message names. If a firewall was removed, has lost its data, or has data from before a recovery, ${rejoin}.`,
     isConnection: true,
     showAfterMs: momentMs,

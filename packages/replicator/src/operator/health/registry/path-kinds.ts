@@ -19,7 +19,7 @@ export const pathKinds = {
     title: 'A firewall cannot forward on a path',
     isSelfExplanatory: true,
     cause:
-      'The cabling, the switch port or the network configuration of that firewall differs from that of the others. Sessions on that path fail while it carries them.',
+      'The cabling, the switch port or the network configuration of that firewall differs from that of the others. Sessions on that path fail while that firewall carries them.',
     remedy:
       'The message names the part that fails. For an interface, check the cable, and the VLAN, spanning tree state and port security of its switch port. For a gateway, check its address, and that it accepts the IP and MAC address of this firewall. For a route, add the missing route, ip rule or interface address. If the kernel rejects packets, check the sysctls rp_filter and forwarding, and any blackhole route. For an MTU, set the same value on all firewalls.',
     reasons: {

@@ -1,6 +1,6 @@
 // The steps that several remedies share.
 export const rejoin =
-  'run `systemctl stop raftwalld` and `raftwall reset --yes` there, and follow the steps that it prints';
+  'run `systemctl stop raftwalld` and `raftwall reset --yes` there, and follow the printed steps';
 export const renew =
   'Check the clocks. If peers.tls.caKey is set, raftwalld should renew its own certificate. In that case, fix the error "Could not renew" in its log, and run `systemctl reload raftwalld`. Otherwise replace the certificate file yourself. That needs no restart.';
 export const allowAsymmetry =

@@ -37,7 +37,7 @@ export const steeringKinds = {
     cause:
       "Packets are steered only on the listed interfaces, and not if they are for one firewall's own address. The replies to these connections reach a firewall that lacks their flow.",
     remedy:
-      'Add the interface to steering.inside or steering.outside. If it is a tunnel or a container bridge, masquerade its traffic. If the traffic has NAT to the address of one firewall, make that address a VIP, or add it to lo on all firewalls. The problem ends a minute after the last such packet.',
+      'Add the interface to steering.inside or steering.outside. If it is a tunnel or a container bridge, masquerade its traffic. If clients connect to the address of one firewall and DNAT forwards them, make that address a VIP, or add it to lo on all firewalls. The problem ends a minute after the last such packet.',
   },
   'steering-interface-missing': {
     ...shared,

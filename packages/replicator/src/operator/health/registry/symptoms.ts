@@ -51,7 +51,7 @@ export const symptoms: readonly Symptom[] = [
   {
     heading: 'New connections fail',
     firstStep:
-      'Run `raftwall status` to find the firewall that carries the traffic. If another firewall is ready, `raftwall drain` on the first one moves the traffic away while you search.',
+      'Run `raftwall status` to find the firewall that carries the traffic. If another firewall is ready, `raftwall drain` on the firewall with the traffic moves the traffic away while you search.',
     cases: [
       ['One network cannot be reached.', see('path-failed', 'router-unreachable')],
       [
@@ -102,7 +102,7 @@ export const symptoms: readonly Symptom[] = [
     cases: [
       [
         'An interface or a route fails repeatedly.',
-        `Run \`raftwall drain\` on that firewall until it is repaired. ${see('path-failed', 'vrrp-fault')}`,
+        `Run \`raftwall drain\` on that firewall, and undrain it after the repair. ${see('path-failed', 'vrrp-fault')}`,
       ],
       [
         'The VIPs return to one firewall whenever it becomes ready.',
@@ -121,7 +121,7 @@ export const symptoms: readonly Symptom[] = [
   {
     heading: 'Both firewalls are MASTER',
     firstStep:
-      'Run `tcpdump -ni INTERFACE proto 112` on both firewalls, with the interface of the VIPs. Each should receive the VRRP advertisements of the other. To end the conflict at once, keep a firewall that reaches all your networks, and stop keepalived on the other. If both do, keep the one that `raftwall status` shows as active. Hosts may be using either, so if some still send to the stopped one, restart keepalived on the one that you kept. Leave raftwalld running, and start keepalived again after the repair.',
+      'Run `tcpdump -ni INTERFACE proto 112` on both firewalls, with the interface of the VIPs. Each should receive the VRRP advertisements of the other. To end the conflict at once, keep a firewall that reaches all your networks, and stop keepalived on the other. If both reach them, keep the one that `raftwall status` shows as active. If hosts still send to the other firewall, restart keepalived on the one that you kept. Leave raftwalld running, and start keepalived again after the repair.',
     cases: [
       [
         'The member link is down too, so `status` reports no quorum on both.',

@@ -11,7 +11,7 @@ Run \`raftwall status\` on any firewall. If it lists a problem, follow the remed
 
 const aboutCodes = `## Problem codes
 
-Each problem has a code, such as \`no-quorum\`. The entries below give its cause and the general remedy. \`status\` prints a more exact remedy where it knows one.
+Each problem has a code, such as \`no-quorum\`. \`status\` prints a more exact remedy where it knows one.
 A line \`effect:\` in \`status\` is a result of the problem above it, so fix that problem first.
 
 Names with dots, such as capture.filter, are [keys of raftwall.yaml](../reference/config.md). The *member link* is the network over which the members replicate.
@@ -28,7 +28,7 @@ const aboutReports = `## Where and when problems appear
 
 A healthy cluster has some problems for a moment, for example during an election. These are shown only if they last: most after 1 to 3 seconds, and all within 10. The field \`health.sessionsSafe\` does not wait. It is false as soon as a check finds a risk.
 
-During [planned work](status.md), such as a restart or a drain, \`status\` shows that work instead of the problems that it causes. They raise no alert unless the work takes too long. A drain may last for any time.
+During [planned work](status.md), such as a restart or a drain, \`status\` shows that work instead of the problems that it causes. Those problems raise no alert unless the work takes too long. A drain may last for any time.
 
 Some problems report a past event, such as \`events-lost\`. They end a minute after the last such event, and \`sync-unprotected\` ends after 5 minutes.
 A few flows may be late, unprotected or refused within 4 seconds of a failover, an election or a restart. The metrics count them, but no problem is shown. The same is true of replies that pass while the rules are reloaded.`;
