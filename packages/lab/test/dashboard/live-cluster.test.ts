@@ -1,60 +1,31 @@
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
-import { launchBrowser, WatchedPage } from '../../../dashboard/test/support/watched-page.ts';
+import type { WatchedPage } from '../../../dashboard/test/support/watched-page.ts';
 import type { Cluster, Firewall } from '../../src/index.ts';
-import { PageDoor } from '../../src/page-door.ts';
 import { withCluster } from '../support/with-cluster.ts';
+import { withPage } from './with-page.ts';
 
-/** With a directory, pictures for the documentation are taken too, which needs a minute of traffic: `npm run screenshots`. */
-const PICTURES = process.env['RAFTWALL_SCREENSHOTS'];
-const CHARTS_FULL_MS = 75_000;
-const CHARTS_MOVED_MS = 6_000;
 const SEEN_MS_MAX = 1000;
 const SESSIONS = 60;
-const DESK = { suffix: '', viewport: { width: 1280, height: 1300 } };
-const TELEPHONE = { suffix: '-narrow', viewport: { width: 420, height: 2400 } };
+
+const carrier = (id: string): string => `[data-firewall=${id}][data-state="carries the traffic"]`;
 
 it('a failover is on the page within a second of the API knowing it, and nothing breaks', async () => {
   await withCluster({}, async (cluster) => {
     const holder = cluster.holder!;
     const survivor = cluster.firewalls.find((it) => it !== holder)!;
-    const traffic = await cluster.openSessions({ sessions: SESSIONS });
-    const door = await PageDoor.open(survivor.raftwall.socket);
-    const browser = await launchBrowser();
-    try {
-      const watched = await WatchedPage.open(browser, door.origin);
+    await cluster.openSessions({ sessions: SESSIONS });
+    await withPage(survivor, async (watched) => {
       await expectHealthy(watched, holder, survivor);
-      if (PICTURES !== undefined) {
-        await watched.page.waitForTimeout(CHARTS_FULL_MS);
-        await takePicture(watched, 'dashboard', DESK);
-      }
       await expectFailoverSeen(watched, { cluster, holder, survivor });
-      if (PICTURES !== undefined) {
-        await watched.page.waitForTimeout(CHARTS_MOVED_MS);
-        await takePicture(watched, 'dashboard-failover', TELEPHONE);
-        await takePicture(watched, 'dashboard-failover', DESK);
-      }
-      expect(await watched.accessibilityFaults()).toEqual([]);
-      expect(watched.faults).toEqual([]);
-    } finally {
-      await browser.close();
-      door.close();
-      await traffic.close();
-    }
+    });
   });
 });
 
 async function expectHealthy({ page }: WatchedPage, holder: Firewall, survivor: Firewall) {
   await page.locator('#verdict[data-tone=good]', { hasText: `${holder.id} carries` }).waitFor();
-  await page.locator(`#members tr[data-member=${holder.id}][data-state=active]`).waitFor();
+  await page.locator(carrier(holder.id)).waitFor();
   expect(await page.locator('#place').textContent()).toMatch(`lab · ${survivor.id} · `);
-  await page.locator('#flow-rows tr', { hasText: 'ESTABLISHED' }).first().waitFor();
-  await page.locator('#filter').fill('tcp dst=203.0.113.99');
-  await page.locator('#flow-rows tr', { hasText: 'No flow matches' }).waitFor();
-  await page.locator('#filter').fill('');
-  await page.locator('#flow-rows tr', { hasText: 'ESTABLISHED' }).first().waitFor();
 }
 
 interface Scene {
@@ -73,12 +44,12 @@ async function expectFailoverSeen(watched: WatchedPage, { cluster, holder, survi
   cluster.timeline.note(`the page shows ${node} ${crash.delayMs} ms after the API told of it`);
   // Two firewalls may be MASTER for a moment, and the one that was first need not be the one that stays.
   const heir = await cluster.waitActive();
-  await page.locator(`#members tr[data-member=${heir.id}][data-state=active]`).waitFor();
+  await page.locator(carrier(heir.id)).waitFor();
   // It may have become active more than once until that was settled.
-  const activation = page.locator('#timeline li', { hasText: `${node} is the active node` });
-  await activation.first().waitFor();
+  const activation = page.locator('#node-events li', { hasText: `${node} is the active node` });
+  await activation.first().waitFor({ state: 'attached' });
   await page
-    .locator('#failovers tr', { hasText: `${holder.id} → ${node}` })
+    .locator('#timeline [data-kind=failover]', { hasText: new RegExp(`${node}.*${holder.id}`) })
     .first()
     .waitFor();
   await page.locator('#verdict', { hasText: `${holder.id} is unreachable` }).waitFor();
@@ -93,7 +64,7 @@ async function moveOn(watched: WatchedPage, cluster: Cluster, survivor: Firewall
   await cluster.waitReady();
   const from = await cluster.waitActive();
   const to = cluster.powered.find((it) => it !== from)!;
-  await watched.page.locator('[data-fact=active] dd', { hasText: from.id }).waitFor();
+  await watched.page.locator(carrier(from.id)).waitFor();
   return watchMove(watched, { from, survivor }, () => from.raftwall.command(['transfer', to.id]));
 }
 
@@ -106,16 +77,15 @@ async function watchMove(
   const known = nextActivation(survivor);
   // By an observer in the page: what asks from outside would add its own delay.
   const seen = page.evaluate(
-    ([selector = '', before = '']) =>
+    (selector) =>
       new Promise<number>((resolve) => {
         const look = () => {
-          const text = document.querySelector(selector)?.textContent ?? before;
-          if (!text.includes(before) && !/none|unknown/.test(text)) resolve(Date.now());
+          if (document.querySelector(selector) !== null) resolve(Date.now());
         };
         const options = { subtree: true, childList: true, characterData: true };
         new MutationObserver(look).observe(document.body, options);
       }),
-    ['[data-fact=active] dd', from.id],
+    `[data-state="carries the traffic"]:not([data-firewall=${from.id}])`,
   );
   await known.listening;
   await move();
@@ -141,23 +111,4 @@ function nextActivation(firewall: Firewall) {
   })();
   // The stream begins before its answer does: what the daemon says after that is not missed.
   return { listening: client.status(), activation };
-}
-
-/** In both themes; the light one is left on, as it was. */
-async function takePicture(
-  { page }: WatchedPage,
-  name: string,
-  { suffix, viewport }: typeof DESK,
-): Promise<void> {
-  const directory = PICTURES ?? '';
-  mkdirSync(directory, { recursive: true });
-  await page.setViewportSize(viewport);
-  await page.evaluate(() => {
-    if (document.activeElement instanceof HTMLElement) document.activeElement.blur();
-    scrollTo(0, 0);
-  });
-  for (const colorScheme of ['dark', 'light'] as const) {
-    await page.emulateMedia({ colorScheme });
-    await page.screenshot({ path: join(directory, `${name}${suffix}-${colorScheme}.png`) });
-  }
 }
