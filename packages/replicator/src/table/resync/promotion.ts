@@ -79,7 +79,9 @@ export class Promotion {
     if (applier.mode === 'standby') tenure.end();
     else if (applier.mode === 'addOnly') this.#advance(applier.kernelIndex);
     else if (applier.mode === 'active' && !hasGap() && !capture.destroys.areSuspended) {
-      // One of several VIPs has gone, and the traffic has stayed.
+      // A split brain is over, and the resync has settled its differences. So a tenure without a rival begins.
+      if (tenure.isOwnEpoch && !tenure.isUnrivaled && isMaster()) tenure.end();
+      // Or one of several VIPs has gone, and the traffic has stayed.
       if (!tenure.isHeld && isMaster()) tenure.prepare(true)();
       // The kernel's own batches are covered anyway, so the index needs no write for each.
       if (!tenure.covers(tenure.record?.sinceIndex ?? 0)) this.#advance(applier.kernelIndex);
