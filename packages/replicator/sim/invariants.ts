@@ -143,9 +143,9 @@ export class Invariants implements Observer {
     // The log shows a firewall as ready also after it has died, or has noticed that it is cut off.
     const canTakeOver = (id: string): boolean => {
       const other = this.#site.machine(id).daemon;
-      return Boolean(
-        other?.process.isRunning && other.member.groups[connection.endpoint.group]!.isReady,
-      );
+      if (!other?.process.isRunning) return false;
+      const { isReady, activity } = other.member.groups[connection.endpoint.group]!;
+      return isReady && !activity.mastering && activity.state !== 'FAULT';
     };
     const standbys = daemon.state
       .members()

@@ -26,15 +26,27 @@ export class Successors {
       if (!isUnreachable(id)) this.#unreachableSinceMs.delete(id);
     for (const id of ready.filter(isUnreachable))
       if (!this.#unreachableSinceMs.has(id)) this.#unreachableSinceMs.set(id, nowMs);
-    // Only the leader knows that the log does not reach a member either.
-    if (!quorum || role !== 'leader') return ready;
-    return ready.filter((id) => !this.#hasSteppedBack(id, nowMs));
+    if (!quorum) return ready;
+    // A standby stays ready while it receives the log, even if it cannot send. Only the leader can rule that out.
+    const lacksLog = (id: string): boolean =>
+      role === 'leader' && members.some((it) => it.id === id && !it.connected);
+    const isOut = (id: string, group: TrafficGroup): boolean =>
+      wasReplaced(id, group, nowMs) || (lacksLog(id) && this.#hasSteppedBack(id, group, nowMs));
+    return ready.filter((id) => !this.#groups.every((group) => isOut(id, group)));
   }
 
-  #hasSteppedBack(id: string, nowMs: number): boolean {
+  /** The other side may notice the cut a little later. */
+  #hasSteppedBack(id: string, group: TrafficGroup, nowMs: number): boolean {
     const sinceMs = this.#unreachableSinceMs.get(id);
-    if (sinceMs === undefined) return false;
-    // The other side may notice the cut a little later.
-    return this.#groups.every(({ takeoverMs }) => nowMs - sinceMs >= takeoverMs + beaconMs);
+    return sinceMs !== undefined && nowMs - sinceMs >= group.takeoverMs + beaconMs;
   }
+}
+
+/** It fell silent as a MASTER with its full rank, and a firewall that could not preempt it has the VIPs now. So its adverts have ended too. */
+function wasReplaced(id: string, { beacons, activity }: TrafficGroup, nowMs: number): boolean {
+  const last = beacons.peers.get(id);
+  if (last === undefined || nowMs - last.atMs < 2 * beaconMs) return false;
+  const [own, other] = [activity.priority, last.priority];
+  const mayHavePreempted = !own || !other || own.ready > other.current;
+  return last.isMaster && last.isEligible && activity.mastering && !mayHavePreempted;
 }
