@@ -31,6 +31,8 @@ export interface EventListenerOptions extends Pace {
   readonly zones: readonly number[];
   /** Reads on the calling thread's event loop, 256 events a turn. `ringSlots` and `batchEventsMax` do not apply then. */
   readonly inline?: boolean;
+  /** With `inline`: while the listener is behind, events of TCP and of expectations overtake the others. */
+  readonly prefersTcp?: boolean;
   /** Datagrams between worker and main loop; a power of two, 16 to 65536. One takes 1104 bytes. */
   readonly ringSlots: number;
   /** Most datagrams handed over at once; batches follow each other for 3 ms of a turn of the main loop. 1 to 65536. */

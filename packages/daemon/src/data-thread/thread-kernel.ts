@@ -137,6 +137,7 @@ export class ThreadKernel {
       {
         ...placeOf(options),
         inline: true,
+        prefersTcp: true,
         ignorePortIds: [this.#commands.portId, options.probePortId],
         passDestination: options.passDestination,
         protocols: options.protocols,

@@ -1,5 +1,5 @@
-import { AF_INET, AF_INET6 } from '../constants.ts';
-import { Cta, SUBSYSTEM_CTNETLINK } from './ctnetlink-protocol.ts';
+import { AF_INET, AF_INET6, Protocol } from '../constants.ts';
+import { Cta, SUBSYSTEM_CTNETLINK, SUBSYSTEM_EXPECTATIONS } from './ctnetlink-protocol.ts';
 
 /** Opcodes of classic BPF (linux/filter.h). Loads are in network byte order; A is the accumulator, X the index. */
 const Opcode = {
@@ -91,6 +91,15 @@ export function eventFilter(options: EventFilterOptions): Uint8Array | null {
     instruction(Opcode.return, ACCEPT),
   ];
   return assemble(program);
+}
+
+/** Whether an event is of a TCP connection, or of an expectation, which has to keep its place among those. It decodes nothing. */
+export function isTcpEvent(view: DataView, offset: number, end: number): boolean {
+  if (offset + LAYOUT_IPV6.protocol >= end) return false;
+  const subsystem = view.getUint8(offset + OFFSET_SUBSYSTEM);
+  if (subsystem !== SUBSYSTEM_CTNETLINK) return subsystem === SUBSYSTEM_EXPECTATIONS;
+  const layout = view.getUint8(offset + OFFSET_FAMILY) === AF_INET ? LAYOUT_IPV4 : LAYOUT_IPV6;
+  return view.getUint8(offset + layout.protocol) === Protocol.tcp;
 }
 
 function destinationPart(address: Uint8Array): Instruction[] {

@@ -1,6 +1,6 @@
 import { ConntrackCursor, type ExpectationHandler } from '../conntrack/conntrack-cursor.ts';
 import { CtGroup, ExpectationGroup } from '../conntrack/ctnetlink-protocol.ts';
-import { eventFilter } from '../conntrack/socket-filter.ts';
+import { eventFilter, isTcpEvent } from '../conntrack/socket-filter.ts';
 import { ChannelClosedError, NetlinkError } from '../errors.ts';
 import type { NetlinkMetrics } from '../metrics.ts';
 import { type EventListenerOptions, eventListenerOptions } from '../options.ts';
@@ -83,7 +83,7 @@ export class EventListener {
     };
     const parts = { socket: this.#socket, handlers };
     this.#reader = options.inline
-      ? new LoopReader(options, parts)
+      ? new LoopReader(options, { ...parts, isUrgent: options.prefersTcp ? isTcpEvent : undefined })
       : new DatagramReader(
           {
             script: new URL('./reader-worker.js', import.meta.url),

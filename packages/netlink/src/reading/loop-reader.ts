@@ -2,6 +2,7 @@ import { type Pace, pauseMs } from '../pace.ts';
 import type { DatagramSource } from '../socket/datagram-source.ts';
 import type { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { ReadWatch } from '../socket/read-watch.ts';
+import { Backlog, type IsUrgent } from './backlog.ts';
 import type { DatagramReaderHandlers } from './datagram-reader.ts';
 import { DatagramRing } from './datagram-ring.ts';
 import { loopLoad } from './loop-load.ts';
@@ -10,6 +11,15 @@ import { receiveNow } from './receive-loop.ts';
 const SLOT_BYTES = 1024;
 /** A queued datagram takes more than this of the receive buffer. */
 const QUEUED_BYTES_MIN = 512;
+/** Of one turn, in which a reader that is behind searches the socket for urgent datagrams. */
+const RECEIVES_MAX = 16;
+
+interface LoopReaderDependencies {
+  readonly socket: NetlinkSocket;
+  readonly handlers: DatagramReaderHandlers;
+  /** Without it, all datagrams keep their order. */
+  readonly isUrgent?: IsUrgent | undefined;
+}
 
 /** Reads a socket on the calling thread's event loop: at once after a silence, and by a timer while datagrams keep coming. */
 export class LoopReader {
@@ -20,6 +30,7 @@ export class LoopReader {
   readonly #handlers: DatagramReaderHandlers;
   readonly #slots: number;
   readonly #ring: DatagramRing;
+  readonly #backlog: Backlog;
   readonly #watch: ReadWatch;
   #timer: NodeJS.Timeout | undefined;
   /** The delay of `#timer`; 0 if it cannot be used again. */
@@ -30,14 +41,11 @@ export class LoopReader {
   #isReading = false;
   #isStopped = false;
 
-  /** @param slots Most datagrams of one batch, and of one turn of the event loop. A power of two. */
-  constructor(
-    pace: Pace,
-    dependencies: { socket: NetlinkSocket; handlers: DatagramReaderHandlers },
-    slots = 256,
-  ) {
+  /** @param slots Most datagrams of one batch. A power of two. */
+  constructor(pace: Pace, dependencies: LoopReaderDependencies, slots = 256) {
     this.#slots = slots;
     this.#ring = DatagramRing.allocate(slots, SLOT_BYTES);
+    this.#backlog = new Backlog(this.#ring, dependencies.isUrgent ?? (() => true));
     this.#pace = pace;
     this.#socket = dependencies.socket;
     this.#handlers = dependencies.handlers;
@@ -47,23 +55,23 @@ export class LoopReader {
 
   /** The datagrams; readable inside `onDatagrams`. */
   get source(): DatagramSource {
-    return this.#ring;
+    return this.#backlog;
   }
 
   /** Delivers all that is queued now, and returns under a flood too. It does nothing inside a handler. */
   drain(): void {
     if (this.#isReading || this.#read() === 0 || this.#isStopped) return;
-    for (let left = this.#socket.queuedBytes() / QUEUED_BYTES_MIN; left > 0; left -= this.#slots) {
+    const queued = this.#backlog.count + this.#socket.queuedBytes() / QUEUED_BYTES_MIN;
+    for (let left = queued; left > 0; left -= this.#slots) {
       if (this.#read() === 0) return;
     }
-    // Only a read of the empty socket shows the end of a loss.
-    if (this.#ring.isLosing) this.#readNextTurn();
+    if (this.#needsTurn) this.#readNextTurn();
   }
 
   /** Delivers one batch. @returns whether that was all; if not, the next turns deliver the rest */
   poll(): boolean {
     if (this.#isReading) return false;
-    if (this.#read() < this.#slots && !this.#ring.isLosing) return true;
+    if (this.#read() < this.#slots && !this.#needsTurn) return true;
     this.#readNextTurn();
     return false;
   }
@@ -85,14 +93,19 @@ export class LoopReader {
     this.#socket.close();
   }
 
+  /** The socket shows neither the backlog nor the end of a loss, which only a read of the empty socket finds. */
+  get #needsTurn(): boolean {
+    return this.#ring.isLosing || this.#backlog.count > 0;
+  }
+
   readonly #turn = (): void => {
     let count = 0;
     try {
       count = this.#read();
     } finally {
       if (this.#isStopped) this.#watch.stop();
-      else if (this.#ring.isLosing) this.#readNextTurn();
-      else this.#pause(count === 0 || count === this.#slots ? 0 : this.#pauseAfter(count));
+      else if (this.#needsTurn) this.#readNextTurn();
+      else this.#pause(count === 0 || count >= this.#slots ? 0 : this.#pauseAfter(count));
     }
   };
 
@@ -130,9 +143,28 @@ export class LoopReader {
     }
   }
 
+  /** Delivers about a batch of urgent datagrams, and a batch of the others. @returns how many */
   #read(): number {
-    if (this.#isStopped) return 0;
-    const count = this.#receive();
+    const backlog = this.#backlog;
+    let delivered = 0;
+    for (let receives = 0; receives < RECEIVES_MAX && this.#mayReceive; receives += 1) {
+      const [count, waiting] = [this.#receive(), backlog.count];
+      backlog.openReceived(count === this.#slots && !this.#ring.isLosing);
+      this.#deliver(count);
+      delivered += count - (backlog.count - waiting);
+      if (count < this.#slots || delivered >= this.#slots) break;
+    }
+    if (this.#isStopped || backlog.count === 0) return delivered;
+    return delivered + this.#deliver(backlog.openWaiting(this.#slots));
+  }
+
+  /** The end of a loss must be reported after all datagrams that came before it. */
+  get #mayReceive(): boolean {
+    if (this.#isStopped || this.#backlog.isFull) return false;
+    return !this.#ring.isLosing || this.#backlog.count === 0;
+  }
+
+  #deliver(count: number): number {
     const { onOverrun, onDatagrams } = this.#handlers;
     this.#isReading = true;
     try {
