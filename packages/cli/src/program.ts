@@ -172,7 +172,7 @@ function addSnapshots(add: Add, choose: Choose): void {
         command,
       ),
   );
-  below('restore <file>', 'restore a backup into an empty data directory; stop raftwalld first')
+  below('restore <file>', 'restore a backup; first stop raftwalld and move its old data aside')
     .option(...ofConfig)
     .option(
       '--alone',
@@ -191,7 +191,7 @@ function addSnapshots(add: Add, choose: Choose): void {
     'make this member a one-node cluster after a permanent loss of quorum; stop raftwalld first',
   )
     .option(...ofConfig)
-    .option('--yes', 'confirm that all other members are stopped permanently')
+    .option('--yes', 'confirm that all other members are lost, or stopped until reset')
     .action(({ config, yes }: { config?: string; yes?: true }, command: Command) =>
       choose(
         fromSnapshot((it) => it.recover(config, yes === true)),
@@ -332,7 +332,7 @@ function addPki(add: Add, choose: Choose): void {
   const pki = add('pki', 'create the cluster CA and member certificates');
   const days = (text: string) => `validity in days (default: ${text})`;
   addGlobalOptions(pki.command('create <directory> <cluster>'))
-    .description('create the cluster CA; keep its key off the firewalls')
+    .description('create a CA, for a manual setup or to replace the CA of a cluster')
     .option('--days <days>', days('3650'))
     .action((directory: string, cluster: string, options: { days?: string }, command: Command) =>
       choose(

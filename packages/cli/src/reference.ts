@@ -45,7 +45,7 @@ The last line says whether the firewall can be rebooted now. The lines above it 
 
 The exit code is 0 once the node is drained, whatever the answer is. Scripts read \`reboot.safe\` from \`--json\`.
 It is false if there is a \`stop\`, null if there is a \`check\`, and otherwise true.
-\`drain\` waits up to 6 s for the last packets to leave the firewall. It does not check that the running rules, addresses and sysctls are saved in files.
+Once the traffic has moved, \`drain\` waits up to 6 s for the last packets before it reports whether you can reboot. It does not check that the running rules, addresses and sysctls are saved in files.
 `;
 
 /** @returns The reference page of the command line, as Markdown. */
@@ -80,7 +80,11 @@ function commandText(command: Command): string {
 }
 
 function optionTable(options: readonly Option[]): string {
-  const rows = options.map((option) => `| ${flagsText(option)} | ${option.description} |`);
+  const rows = options.map((option) => {
+    const { description, defaultValue } = option;
+    const suffix = typeof defaultValue === 'string' ? ` (default: ${defaultValue})` : '';
+    return `| ${flagsText(option)} | ${description}${suffix} |`;
+  });
   return `${['| option | meaning |', '|---|---|', ...rows].join('\n')}\n`;
 }
 

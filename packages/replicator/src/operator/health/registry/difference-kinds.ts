@@ -143,7 +143,7 @@ export const differenceKinds = {
     severity: 'warning',
     title: 'The clocks of the members differ',
     cause:
-      'Replication does not depend on them, but times in the logs and the failover history do not match.',
+      'Times in the logs and the failover history do not match. Replication works as long as the certificates are valid by every clock.',
     remedy: 'Synchronize the clocks with NTP.',
     risksSessions: false,
     check: 'members.clock',

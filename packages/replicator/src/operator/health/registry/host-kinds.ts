@@ -174,7 +174,7 @@ export const hostKinds = {
     title: 'The firewall keeps state that a failover loses',
     isSelfExplanatory: true,
     cause:
-      'Flowtables, timeout policies, local proxies, counters, quotas, address lists, security marks, PPTP and IPVS have state that is not replicated.',
+      'The firewall uses a feature that keeps its own state, such as a quota, a flowtable, a local proxy or IPVS. raftwall does not replicate that state. The message names the feature.',
     remedy:
       'Keep flows that must survive out of these rules, and turn on the sync daemon for IPVS. Otherwise expect this state to start empty after a failover.',
     risksSessions: false,
@@ -266,7 +266,7 @@ export const hostKinds = {
     severity: 'warning',
     title: 'A clock is not synchronized',
     cause:
-      'Replication does not depend on it, but times in the logs and the failover history may be wrong. After a reboot of all firewalls, a wrong clock can prevent the restore of sessions from disk.',
+      'Times in the logs and the failover history may be wrong. After a reboot of all firewalls, a wrong clock can prevent the restore of sessions from disk.',
     remedy: 'Run an NTP client on every member.',
     isDoctorOnly: true,
     risksSessions: false,

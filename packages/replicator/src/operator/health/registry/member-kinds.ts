@@ -125,7 +125,7 @@ export const memberKinds = {
     title: 'The handshake with a member fails',
     isSelfExplanatory: true,
     cause:
-      'The two nodes differ in peers.tls, node.id, vrrp.groups or version. The handshake also fails if this node is not a member, or if the data directory of one node was emptied or recovered.',
+      'The two nodes differ in peers.tls or vrrp.groups, or the node at that address has another node.id than the member list gives. The handshake also fails if this node is not a member, or if the data directory of one node was emptied or recovered.',
     remedy: `Correct the setting that the message names. If a firewall was removed, has lost its data, or has data from before a recovery, ${rejoin}.`,
     isConnection: true,
     showAfterMs: momentMs,
