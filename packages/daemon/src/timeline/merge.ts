@@ -25,7 +25,10 @@ export function mergeEvents(members: readonly MemberEvents[]): TimelineEvent[] {
     }),
   );
   held.sort(byTime);
-  const problems = joinProblems(held.filter(({ kind }) => kind === 'problem'));
+  const stops = held.filter(({ kind, details }) => kind === 'stop' && details['clean'] === true);
+  const problems = joinProblems(
+    held.filter((it) => it.kind === 'problem' && !isOfShutdown(it, stops)),
+  );
   const others = withoutCopies(held.filter(({ kind }) => kind !== 'problem'));
   return [...problems, ...others].sort(byTime).map(viewEvent);
 }
@@ -53,6 +56,12 @@ function withoutCopies(events: readonly Held[]): Held[] {
 /** Of a failover whose record has not arrived. */
 export function standInId(index: unknown, epoch: unknown): string {
   return `activation ${index} ${epoch}`;
+}
+
+/** A shutdown stops keepalived first. If it is still missing after the next start, that node records it again. */
+function isOfShutdown({ node, atMs, details }: Held, stops: readonly Held[]): boolean {
+  if (details['problem'] !== 'keepalived-stopped') return false;
+  return stops.some((it) => it.node === node && Math.abs(it.atMs - atMs) < noticeMs);
 }
 
 /** Each member records the problems that it sees. Those of one topic that overlap in time are one. */

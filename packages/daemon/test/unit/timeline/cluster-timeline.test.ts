@@ -94,3 +94,18 @@ it('ends where the page of one member is full, so that the list has no hole', as
   const older = await messages({ limit: 1_000, untilMs: events[0].atMs - 1 });
   expect([older[0], older.length + events.length]).toEqual(['old', 501]);
 });
+
+it('a keepalived that stops in a shutdown is a problem only if it does not return', async () => {
+  const { fw1, fw2, messages } = await pair();
+  const stopped = {
+    kind: 'problem',
+    node: 'fw2',
+    message: 'No keepalived.',
+    details: { problem: 'keepalived-stopped' },
+  };
+  fw1.add({ ...stopped, atMs: nowMs });
+  fw2.add({ kind: 'stop', message: 'Stopped.', atMs: nowMs + 300, details: { clean: true } });
+  expect(await messages()).toEqual(['Stopped.']);
+  fw2.add({ ...stopped, atMs: nowMs + 60_000 });
+  expect(await messages()).toEqual(['Stopped.', 'No keepalived. Not resolved yet.']);
+});
