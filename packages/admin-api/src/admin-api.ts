@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { readFile, rm, stat } from 'node:fs/promises';
 import { BlockList, isIPv6 } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
@@ -59,6 +60,8 @@ export class AdminApi {
     this.#dependencies = dependencies;
     this.#share = dependencies.share ?? new LoopShare();
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
+    // Each event stream listens to it, and their number has a limit of its own.
+    setMaxListeners(0, this.#stopping.signal);
   }
 
   /**
