@@ -49,7 +49,18 @@ export class NewEntries {
     if (this.get(hash) !== Note.none) this.#words[this.#placeOf(hash)] = 0;
   }
 
+  /**
+   * A hash has two places, so that two handshakes at the same time do not push each other out.
+   * @returns the one with its note, or else one that is free or has the older note
+   */
   #placeOf(hash: number): number {
-    return 2 * ((hash >>> 2) & this.#mask);
+    const words = this.#words;
+    const first = 2 * ((hash >>> 2) & this.#mask);
+    if (((words[first]! ^ hash) & ~3) === 0) return first;
+    const second = 2 * (((hash >>> 2) ^ 1) & this.#mask);
+    if (((words[second]! ^ hash) & ~3) === 0) return second;
+    if (words[first] === 0) return first;
+    const isSecondOlder = ((words[second + 1]! - words[first + 1]!) | 0) < 0;
+    return words[second] === 0 || isSecondOlder ? second : first;
   }
 }
