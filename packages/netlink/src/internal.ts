@@ -1,4 +1,6 @@
 // For raftwall's own packages. It may change in any release.
+
+export { writeEvent } from './conntrack/event-encoder.ts';
 export { hasIpsecPolicies, listBaseChains, listLinks } from './host/inventory.ts';
 export { ForwardingLookup } from './routing/forwarding-lookup.ts';
 export type { KernelRoute } from './routing/kernel-route.ts';
@@ -6,3 +8,4 @@ export { NeighborSocket } from './routing/neighbor-socket.ts';
 export { readRoutingTables } from './routing/routing-tables.ts';
 export { countedElements } from './sets/element-counters.ts';
 export { freeBind } from './socket/free-bind.ts';
+export { MessageWriter } from './socket/message-writer.ts';

@@ -1,23 +1,22 @@
 import { setImmediate } from 'node:timers/promises';
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import {
-  CommandBatch,
   ConntrackAttribute,
   ConntrackCursor,
   ConntrackEntry,
+  ConntrackKind,
   ConntrackStatus,
   Protocol,
   SingleDatagram,
 } from '@raftwall/netlink';
 import { TcpState } from '@raftwall/netlink/constants';
+import { MessageWriter, writeEvent } from '@raftwall/netlink/internal';
 import type { HeldReply, KernelBatch, KernelHandlers, ReplyQueue } from '@raftwall/replicator';
 import { InjectBatch } from './inject-batch.ts';
 
 const flowsPerRound = 8;
-const { seenReply, assured } = ConntrackStatus;
-const { reply, status, timeout, tcp } = ConntrackAttribute;
-/** Type and flags of a netlink header, as one word. */
-const Header = { new: 0x0600_0100, update: 0x0100, destroy: 0x0102 } as const;
+const { seenReply, assured, sourceNat } = ConntrackStatus;
+const { reply, status, timeout, mark, tcp } = ConntrackAttribute;
 const states = [
   TcpState.synSent,
   TcpState.synReceived,
@@ -34,7 +33,7 @@ export class SyntheticKernel {
     },
     release: () => {},
   };
-  readonly #messages = new CommandBatch({ tcpWindowTracking: 'strict' });
+  readonly #messages = new MessageWriter();
   readonly #datagram = new SingleDatagram();
   readonly #cursor = new ConntrackCursor(this.#datagram);
   readonly #entry = new ConntrackEntry();
@@ -79,12 +78,16 @@ export class SyntheticKernel {
   async runFlows(holdsReplies: boolean): Promise<void> {
     const flows = Array.from({ length: flowsPerRound }, () => this.#firstFlow++);
     for (const state of states) {
-      this.#emit(flows, state, state === TcpState.synSent ? Header.new : Header.update);
+      this.#emit(
+        flows,
+        state,
+        state === TcpState.synSent ? ConntrackKind.new : ConntrackKind.update,
+      );
       if (holdsReplies && state === TcpState.synSent)
         this.#onReplies(flows.map((id) => this.#heldReply(id)));
       await setImmediate();
     }
-    this.#emit(flows, TcpState.timeWait, Header.destroy);
+    this.#emit(flows, TcpState.timeWait, ConntrackKind.destroy);
   }
 
   #heldReply(id: number): HeldReply {
@@ -93,29 +96,30 @@ export class SyntheticKernel {
     return { id, key };
   }
 
-  /** A request to create an entry is its event, apart from the header. */
-  #emit(flows: readonly number[], state: number, header: number): void {
+  #emit(flows: readonly number[], state: number, kind: ConntrackKind): void {
     const messages = this.#messages;
-    messages.reset();
-    for (const flow of flows) messages.create(this.#fill(flow, state));
-    const { view, end } = this.#datagram.of(messages.bytes, messages.length);
-    for (let at = 0; at < end; at += view.getUint32(at, true)) view.setUint32(at + 4, header, true);
+    messages.clear();
+    for (const flow of flows) writeEvent(messages, kind, this.#fill(flow, state));
+    this.#datagram.of(messages.bytes, messages.length);
     this.#handlers?.onEvents(this.#cursor);
   }
 
   /** The addresses are for documentation (RFC 5737). Every fourth flow is UDP. */
   #fill(flow: number, state: number): ConntrackEntry {
     const [entry, port] = [this.#entry, 0xffff - flow];
+    const hasNat = flow % 3 === 0;
     entry.protocol = flow % 4 === 0 ? Protocol.udp : Protocol.tcp;
     entry.attributes = reply | status | timeout | (entry.protocol === Protocol.tcp ? tcp : 0);
     entry.originalSource.set([192, 0, 2, 1]);
     entry.originalDestination.set([198, 51, 100, 1]);
     entry.replySource.set(entry.originalDestination);
-    entry.replyDestination.set(flow % 3 === 0 ? [203, 0, 113, 1] : entry.originalSource);
+    entry.replyDestination.set(hasNat ? [203, 0, 113, 1] : entry.originalSource);
     entry.originalL4 = ((port << 16) | 443) >>> 0;
     entry.replyL4 = (443 << 16) | port;
     entry.status =
       (state > TcpState.synSent ? seenReply : 0) | (state > TcpState.synReceived ? assured : 0);
+    if (hasNat) entry.status |= sourceNat;
+    if (flow % 5 === 0) entry.attributes |= mark;
     entry.tcpState = state;
     entry.timeoutSeconds = 120;
     return entry;

@@ -13,6 +13,8 @@ import {
 } from '@raftwall/replicator/data-path';
 import { SyntheticKernel } from './synthetic-kernel.ts';
 
+type Settings = Extract<ToPath, { kind: 'settings' }>['settings'];
+
 const [rounds, roundsPerCommit] = [400, 25];
 const nodes = ['active', 'standby'];
 
@@ -27,6 +29,8 @@ export async function warmUp(
   real: PathPorts,
   isBusy: () => boolean,
 ): Promise<void> {
+  // Node.js does this for a link's first TLS handshake. The first time, V8 discards all compiled code that reads a Uint8Array.
+  Object.setPrototypeOf(new Uint8Array(1), Buffer.prototype);
   const kernels = nodes.map(() => new SyntheticKernel());
   const events: Uint8Array[] = [];
   const paths: DataPath[] = nodes.map(
@@ -81,7 +85,8 @@ function startOf(real: ReplicatorOptions, at: number): ToPath[] {
     replication: { ...real.replication!, default: hasSync(real) ? 'sync' : 'async', rules: [] },
   };
   const peers = [nodes[1 - at]!];
-  const group = {
+  // V8 discards compiled code when it meets an object with other properties, so these have all, in the node's order.
+  const group: Required<Settings['groups'][number]> = {
     mode: at === 0 ? 'active' : 'standby',
     epoch: 1,
     active: nodes[0]!,
@@ -89,10 +94,12 @@ function startOf(real: ReplicatorOptions, at: number): ToPath[] {
     forwards: false,
     wasMaster: false,
     hasResumed: false,
+    hasTenure: true,
+    isOnlyForwarder: at === 0,
     resyncedLosses: 1,
     isTableFull: false,
-  } as const;
-  const settings = {
+  };
+  const settings: Required<Settings> = {
     number: at,
     firewalls: 2,
     isSteered: false,
@@ -129,6 +136,7 @@ function commit(paths: readonly DataPath[], events: readonly Uint8Array[], index
   const batch = {
     operations: operations.finish(),
     generations: new Uint8Array(Float64Array.from(generations).buffer),
+    revoked: undefined,
     closed: undefined,
   };
   for (const path of paths) path.onMessage(structuredClone({ kind: 'commit', index, ...batch }));

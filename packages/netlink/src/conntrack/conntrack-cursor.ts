@@ -1,4 +1,4 @@
-import type { DatagramSource } from '../socket/datagram-source.ts';
+import { type DatagramSource, SingleDatagram } from '../socket/datagram-source.ts';
 import {
   MESSAGE_HEADER_BYTES,
   NFGEN_HEADER_BYTES,
@@ -173,6 +173,9 @@ export class ConntrackCursor {
     this.#handlers.onControl?.(view.getUint32(at + 8, true), Math.max(errno, 0));
   }
 }
+
+// As for the ports of `ConntrackEntry`: the first large number would otherwise discard the compiled code.
+Object.assign(new ConntrackCursor(new SingleDatagram()), { portId: 2 ** 31, sequence: 2 ** 31 });
 
 function kindOf(message: number, flags: number): ConntrackKind {
   if (message === CtMessage.delete) return ConntrackKind.destroy;
