@@ -37,6 +37,9 @@ export class ClusterOrders {
   async run(order: FlowOrder, by: string | null): Promise<FlowOrderResult> {
     const { parts, events, dependencies } = this.#node;
     if (!parts.flows?.forwards) throw notForwarding();
+    // An older member would ignore the filter, and change every flow.
+    if (order.query.endpoints !== undefined)
+      throw new RefusalError('unsupported', 'the filter endpoints cannot select flows to change');
     const atMs = Date.now();
     const done: StepResult[] = [];
     const report = (flows: number, error: string | null): void => {
