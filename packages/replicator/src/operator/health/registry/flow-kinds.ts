@@ -175,7 +175,7 @@ export const flowKinds = {
     title: 'The rules that hold packets are not installed',
     isSelfExplanatory: true,
     cause:
-      'raftwalld cannot install or renew the nftables table inet raftwall. New flows in mode sync are replicated as in mode async, and sessions on asymmetric paths do not open.',
+      'raftwalld is running, but cannot renew or reinstall the nftables table inet raftwall. New flows in mode sync are replicated as in mode async, and sessions on asymmetric paths do not open.',
     remedy:
       'Install nft, load the kernel module nft_queue, and stop any program that keeps flushing the rules. raftwalld tries again every 5 seconds.',
     isShared: true,

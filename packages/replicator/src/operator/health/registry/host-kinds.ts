@@ -174,9 +174,9 @@ export const hostKinds = {
     title: 'The firewall keeps state that a failover loses',
     isSelfExplanatory: true,
     cause:
-      'The firewall uses a feature that keeps its own state, such as a quota, a flowtable, a local proxy or IPVS. raftwall does not replicate that state. The message names the feature.',
+      'The firewall uses a feature that keeps its own state, such as a quota, a flowtable, a local proxy or IPVS. raftwall does not replicate that state. The message names the feature. Connections to a local proxy break at a failover. Those in a software flowtable survive, and are offloaded again.',
     remedy:
-      'Keep flows that must survive out of these rules, and turn on the sync daemon for IPVS. Otherwise expect this state to start empty after a failover.',
+      'Keep flows that must survive out of rules that need this state to pass them, and turn on the sync daemon for IPVS. Expect quotas and flowtables to start empty after a failover.',
     risksSessions: false,
     reasons: {
       ...checksOf('ruleset', [

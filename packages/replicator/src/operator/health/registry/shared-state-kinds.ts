@@ -67,7 +67,7 @@ export const sharedStateKinds = {
     title: 'Changes of a set are not saved to disk',
     isSelfExplanatory: true,
     cause:
-      'Without a quorum, a firewall saves the changes of its sets to its own disk. That disk has failed, or there are too many changes. The limit is 250,000. Sets that rules fill, and ipsets, are also limited to an average of 50 changes a second.',
+      'Without a quorum, a firewall saves the changes of its sets to its own disk. That disk has failed, or there are too many changes. At most 250,000 changes of elements are saved. Ipsets and sets that rules fill have a further limit: after a burst of 30,000 each, they share about 50 new or renewed IPv4 elements a second.',
     remedy: 'Bring the missing members back. After a disk error, check the free space and `dmesg`.',
     risksSessions: false,
   },

@@ -54,7 +54,7 @@ export const steeringKinds = {
     cause:
       'It lacks a link, a route or a setting that it needs to forward. The other firewalls carry its share.',
     remedy:
-      'Check its links and its routing daemon. If its routes differ on purpose, set routing.routers.',
+      'Check its links and its routing daemon. If it lacks a gateway on purpose, list the loopback addresses of your routers in routing.routers. raftwalld then checks the routes to those addresses instead of the gateways.',
     follows: [
       { codes: ['router-unreachable'], scope: 'same-member', effectReasons: ['no-route'] },
       { codes: ['path-failed'], scope: 'same-member', effectReasons: ['path', 'link', 'no-route'] },

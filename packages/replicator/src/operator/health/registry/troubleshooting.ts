@@ -31,7 +31,7 @@ A healthy cluster has some problems for a moment, for example during an election
 During [planned work](status.md), such as a restart or a drain, \`status\` shows that work instead of the problems that it causes. Those problems raise no alert unless the work takes too long. A drain may last for any time.
 
 Some problems report a past event, such as \`events-lost\`. They end a minute after the last such event, and \`sync-unprotected\` ends after 5 minutes.
-Flows that are replicated late, unprotected or refused within 4 seconds of a failover, an election or a restart raise no problem. Only the metrics count them. The same is true of replies that pass while the rules are reloaded.`;
+Some faults are expected within 4 seconds of a failover, an election or a restart. A flow may be replicated late, open unprotected in the mode sync, conflict with another flow, or be refused by a kernel. The metrics count these faults, but no problem is raised. The same is true of replies that pass unprotected while the rules are reloaded.`;
 
 const chapters = {
   error:
