@@ -95,12 +95,14 @@ function isOfEarlierRun({ record, isOwn, ageMs }: Wanted, { uptimeMs }: Role): b
   return !record!.isLogged && isOwn && ageMs > uptimeMs;
 }
 
-/** The connection began in this kernel during its tenure, and another firewall returns its copy. If the entry is gone, it has ended. */
+/** The connection began in this kernel during its tenure, and another firewall returns its copy, or its last events may be lost. If the entry is gone, it has ended. */
 function isOfTenure(wanted: Wanted, role: Role): boolean {
   const { record, isOwn, ageMs } = wanted;
   if (isOfEarlierRun(wanted, role)) return role.hasResumed === true;
-  const isReturned = isOwn && !record!.isLogged && !record!.isLocal;
-  return isReturned && Boolean(role.tenureMs) && ageMs < role.tenureMs!;
+  const mayMissEnd = !record!.isLocal || record!.entry === 'present';
+  return (
+    mayMissEnd && isOwn && !record!.isLogged && Boolean(role.tenureMs) && ageMs < role.tenureMs!
+  );
 }
 
 /** Another flow's entry has the record's NAT port. */

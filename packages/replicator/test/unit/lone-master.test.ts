@@ -178,3 +178,13 @@ it('K20 a new MASTER follows a delete that is committed only after it has got th
     await world.sleep(10_000);
     expect(clients.all.filter((it) => it.entryIn(second.conntrack))).toEqual([]);
   }));
+
+it('a connection that ends during an overrun of the events stays ended', () =>
+  onLoneMaster('standby', async ({ world, master, on, deleteTwo }) => {
+    master.daemon.kernel.setOverrun(true);
+    const left = deleteTwo();
+    await world.sleep(500);
+    master.daemon.kernel.setOverrun(false);
+    await world.sleep(2_000);
+    expect(on(master)).toEqual(left);
+  }));
