@@ -10,6 +10,7 @@ export class Successors {
   readonly #context: Pick<NodeContext, 'clock' | 'consensus'>;
   readonly #groups: readonly TrafficGroup[];
   readonly #unreachableSinceMs = new Map<string, number>();
+  #last: readonly string[] = [];
 
   constructor(context: Pick<NodeContext, 'clock' | 'consensus'>, groups: readonly TrafficGroup[]) {
     this.#context = context;
@@ -18,6 +19,13 @@ export class Successors {
 
   /** @param ready the other firewalls that the log shows as ready */
   among(ready: readonly string[]): readonly string[] {
+    // No standby is ready during this node's own resync, but they would still take over, and they still get its new flows.
+    const hasGap = this.#groups.some(({ gap }) => gap !== 0);
+    this.#last = this.#withoutLost(hasGap ? [...new Set([...this.#last, ...ready])] : ready);
+    return this.#last;
+  }
+
+  #withoutLost(ready: readonly string[]): readonly string[] {
     const { members, quorum, role } = this.#context.consensus.status();
     const nowMs = this.#context.clock.nowMs();
     const isUnreachable = (id: string): boolean =>

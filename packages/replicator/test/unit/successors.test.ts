@@ -19,3 +19,18 @@ it('a MASTER waits for a silent standby until that must have stepped back', () =
     await world.sleep(3_000);
     expect(commitsRarely(fw1)).toBe(true);
   }));
+
+it("a reply in the mode sync needs no commit during a new MASTER's resync", () =>
+  onQuietSite(1, { priorities, isSync: true, dumpMs: 5_000 }, async (site) => {
+    const { world, clients, firewalls } = site;
+    const [fw1, , fw3] = firewalls;
+    await world.sleep(10_000);
+    fw1.losePower();
+    await world.until(() => !fw3.daemon.member.groups[0].isReady, 10_000);
+    await world.sleep(600);
+    expect(fw3.daemon.member.groups[0].isReady).toBe(false);
+    clients.openOne();
+    await world.sleep(100);
+    const held = [...world.coverage].filter((it) => it.startsWith('reply '));
+    expect(held).toEqual(['reply held for the kernels']);
+  }));
