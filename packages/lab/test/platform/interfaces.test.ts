@@ -9,6 +9,7 @@ import { withMachines } from '../support/with-cluster.ts';
 
 const SESSIONS = 20;
 const CONF = 'etc/keepalived/keepalived.conf';
+const CONFIG = 'etc/raftwall/raftwall.yaml';
 const [inside, outside] = ['bond0.10', 'bond0.20'];
 const slowly = { timeout: 90_000, interval: 1_000 };
 
@@ -43,7 +44,12 @@ async function setUp(cluster: Cluster, more = '') {
     );
   }
   const [first, second] = machines;
-  await first.raftwall('init', '--name', 'edge', ...first.own);
+  await first.raftwall('init', '--name', 'edge', ...first.own, '--no-start');
+  // On an emulated CPU, one turn of the daemon's loop can outlast the default election timeout.
+  const config = first.read(CONFIG).replace(/^ +timing: .*\n/m, '');
+  first.write(CONFIG, config.replace(/^cluster:$/m, '$&\n  timing: slow'));
+  for (const unit of ['raftwalld', 'keepalived']) await first.systemctl('start', unit);
+  await first.raftwall('status', '--wait-ready', '120');
   await second.raftwall('join', await first.token(), ...second.own);
   return machines;
 }

@@ -58,7 +58,9 @@ export class Machine {
   }
 
   systemctl(command: string, unit: string): Promise<string> {
-    return this.namespace.exec('env', [...this.#variables, SYSTEMCTL, command, unit]);
+    return this.namespace.exec('env', [...this.#variables, SYSTEMCTL, command, unit], {
+      timeoutMs: 90_000 * slowdown,
+    });
   }
 
   isActive(unit: string): Promise<boolean> {
