@@ -27,6 +27,8 @@ export class Backlog implements DatagramSource {
   readonly #isUrgent: IsUrgent;
   readonly #chunks: Chunk[] = [];
   #defers = false;
+  /** The ring is at a datagram that has yet to be passed on. */
+  #isAtNext = false;
   #opened = 0;
 
   constructor(ring: DatagramRing, isUrgent: IsUrgent) {
@@ -39,9 +41,16 @@ export class Backlog implements DatagramSource {
     return this.#chunks.length >= CHUNKS_MAX;
   }
 
-  /** The ring has new datagrams. @param isBehind whether the socket has more */
-  openReceived(isBehind: boolean): void {
+  /**
+   * The ring has new datagrams.
+   *
+   * @param isBehind whether the socket has more
+   * @returns whether any of them is to be read now
+   */
+  openReceived(isBehind: boolean): boolean {
     this.#defers = isBehind || this.count > 0;
+    this.#isAtNext = this.#findNext();
+    return this.#isAtNext;
   }
 
   /** Opens the oldest waiting datagrams for reading. @returns how many */
@@ -51,17 +60,24 @@ export class Backlog implements DatagramSource {
   }
 
   nextDatagram(): boolean {
-    const ring = this.#ring;
-    while (ring.nextDatagram()) {
-      if (!this.#defers || this.#isUrgent(ring.view, ring.offset, ring.end)) {
-        this.#show(ring.view, ring.offset, ring.end);
-        return true;
-      }
-      this.#push();
+    if (this.#isAtNext || this.#findNext()) {
+      this.#isAtNext = false;
+      this.#show(this.#ring.view, this.#ring.offset, this.#ring.end);
+      return true;
     }
     if (this.#opened === 0) return false;
     this.#shift();
     return true;
+  }
+
+  /** Moves the ring to its next datagram that does not wait. */
+  #findNext(): boolean {
+    const ring = this.#ring;
+    while (ring.nextDatagram()) {
+      if (!this.#defers || this.#isUrgent(ring.view, ring.offset, ring.end)) return true;
+      this.#push();
+    }
+    return false;
   }
 
   #show(view: DataView, offset: number, end: number): void {

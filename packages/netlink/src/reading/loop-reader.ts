@@ -149,13 +149,15 @@ export class LoopReader {
     let delivered = 0;
     for (let receives = 0; receives < RECEIVES_MAX && this.#mayReceive; receives += 1) {
       const [count, waiting] = [this.#receive(), backlog.count];
-      backlog.openReceived(count === this.#slots && !this.#ring.isLosing);
-      this.#deliver(count);
+      const isBehind = count === this.#slots && !this.#ring.isLosing;
+      this.#deliver(count > 0 && backlog.openReceived(isBehind));
       delivered += count - (backlog.count - waiting);
       if (count < this.#slots || delivered >= this.#slots) break;
     }
     if (this.#isStopped || backlog.count === 0) return delivered;
-    return delivered + this.#deliver(backlog.openWaiting(this.#slots));
+    delivered += backlog.openWaiting(this.#slots);
+    this.#deliver(true);
+    return delivered;
   }
 
   /** The end of a loss must be reported after all datagrams that came before it. */
@@ -164,16 +166,15 @@ export class LoopReader {
     return !this.#ring.isLosing || this.#backlog.count === 0;
   }
 
-  #deliver(count: number): number {
+  #deliver(hasDatagrams: boolean): void {
     const { onOverrun, onDatagrams } = this.#handlers;
     this.#isReading = true;
     try {
       this.#ring.takeOverruns(onOverrun);
-      if (count === 0) return 0;
+      if (!hasDatagrams) return;
       onDatagrams();
       // A truncated datagram is found only when it is read.
       this.#ring.takeOverruns(onOverrun);
-      return count;
     } finally {
       this.#isReading = false;
     }
