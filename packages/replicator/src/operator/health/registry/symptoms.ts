@@ -106,7 +106,7 @@ export const symptoms: readonly Symptom[] = [
       ],
       [
         'The VIPs return to one firewall whenever it becomes ready.',
-        'That firewall has a higher VRRP priority. Give the firewalls equal priorities, or [delay the return](keepalived.md) with `preempt_delay`.',
+        'That firewall has a higher VRRP priority. Give the firewalls equal priorities, or [delay the return](keepalived.md): add `preempt_delay SECONDS` to its instances, and run `raftwall keepalived-update`.',
       ],
       [
         'A BACKUP becomes MASTER for a moment, under load.',
@@ -168,6 +168,33 @@ export const symptoms: readonly Symptom[] = [
         'This machine lacks the address that raftwalld should listen on. Check the interface of the member link, and `node.id`.',
       ],
       ['The log names a missing kernel module.', see('kernel-unsupported')],
+    ],
+  },
+  {
+    heading: 'A firewall cannot join',
+    firstStep:
+      'Read the error that `raftwall join` prints. Then run `raftwall status` on the member that created the token. That member must be running and have a quorum.',
+    cases: [
+      [
+        '`join` cannot connect.',
+        'Check that the address in the message is reachable, that the input rules accept its TCP port, and that the clocks agree.',
+      ],
+      [
+        'The token is wrong, used, expired or revoked.',
+        'Run `raftwall token create` again, and copy the whole token.',
+      ],
+      [
+        'The address is not on a running interface.',
+        "Give `--address` this machine's own address on the member link.",
+      ],
+      [
+        'The machine has the configuration or data of an earlier node.',
+        'If it was a member of this cluster, [rejoin](#rejoin). Otherwise the message lists the files to remove.',
+      ],
+      [
+        'A check fails, for example because the rules differ.',
+        'The firewall is already a member. Fix the error, and repeat the same command.',
+      ],
     ],
   },
   {
