@@ -32,7 +32,7 @@ tests:
           - exp_labels: { severity: critical, instance: fw1 }
             exp_annotations:
               summary: "fw1 has no quorum"
-              description: "No flow is replicated to or from this node. `raftwall status` shows each member's connection error."
+              description: "This node cannot commit new flows, so a failover can lose them. `raftwall status` shows each member's connection error."
               runbook: docs/operations/runbook.md#raftwallnoquorum
   - name: RaftwallNoQuorum is silent on a healthy cluster
     interval: 30s

@@ -115,7 +115,7 @@ groups:
           severity: "critical"
         annotations:
           summary: "{{ $labels.instance }} has no quorum"
-          description: "No flow is replicated to or from this node. `raftwall status` shows each member's connection error."
+          description: "This node cannot commit new flows, so a failover can lose them. `raftwall status` shows each member's connection error."
           runbook: docs/operations/runbook.md#raftwallnoquorum
       - alert: RaftwallNoActiveNode
         expr: '(sum by (group) (raftwall_active) == 0 and on () max(raftwall_problem{code=~"no-active-node"})) or on () max(raftwall_problem{code=~"no-active-node"})'

@@ -31,8 +31,7 @@ export function addHealthRoutes(app: App, { node }: RouteContext): void {
       exposeHeadRoute: true,
       config: { role: 'open', urgent: 'always' },
       schema: {
-        summary:
-          "Whether the node's kernel is in sync, so that it may take over; 503 with the reason",
+        summary: 'Whether the node is ready to take over; 503 with the reason',
         querystring: ReadyQuerySchema,
         response: { 200: ReadySchema },
       },

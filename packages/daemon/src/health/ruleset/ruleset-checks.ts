@@ -22,8 +22,9 @@ const unmovable: readonly Unmovable[] = [
     pattern: /^\s*flowtable \S+|\bflow (?:add|offload) @\S+|-j FLOWOFFLOAD\b/m,
     name: 'a flowtable',
     meaning:
-      'offloaded flows bypass connection tracking, so their state and timeouts on a standby are stale. After a failover they take the slow path',
-    remedy: 'keep flows that must survive a failover out of the flowtable',
+      'the flowtable itself is not replicated. After a failover its connections pass the rules again, until those offload them',
+    remedy:
+      'check that the rules accept established connections. With hardware offload, test a failover',
   },
   {
     code: 'nat-not-replicated',

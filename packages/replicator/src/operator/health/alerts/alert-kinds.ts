@@ -20,7 +20,7 @@ export const alertKinds: Readonly<Record<string, AlertKind>> = {
     severity: 'critical',
     summary: '{{ $labels.instance }} has no quorum',
     description:
-      "No flow is replicated to or from this node. `raftwall status` shows each member's connection error.",
+      "This node cannot commit new flows, so a failover can lose them. `raftwall status` shows each member's connection error.",
   },
   RaftwallNoActiveNode: {
     expression: (problems) =>

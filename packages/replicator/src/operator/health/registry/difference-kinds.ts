@@ -65,7 +65,8 @@ export const differenceKinds = {
     title: 'An interface has another name on one firewall',
     cause:
       'The rules use the name that the interface has on another firewall. After a failover, they match the wrong packets, or none.',
-    remedy: `Give it the same name on all firewalls, or put both names into the rules. ${accept}`,
+    remedy:
+      'Give it the same name on all firewalls, or put both names into the rules. If the difference is intended, add `VIP ADDRESS` to comparison.ignore.',
     risksSessions: true,
     check: 'members.vips',
   },
@@ -111,7 +112,8 @@ export const differenceKinds = {
     title: 'The firewalls have different helper modules',
     cause:
       'A conntrack helper, such as that for FTP, admits the related connections of a flow. After a failover to a firewall without its module, these connections fail.',
-    remedy: `Load the same modules on all firewalls, also in /etc/modules-load.d. ${accept}`,
+    remedy:
+      'Load the same modules on all firewalls, also in /etc/modules-load.d. If the difference is intended, add `helpers` to comparison.ignore.',
     risksSessions: true,
     check: 'members.helpers',
   },
