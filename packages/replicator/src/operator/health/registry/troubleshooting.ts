@@ -38,7 +38,7 @@ const chapters = {
     '## Errors\n\nAn error means that sessions fail, that a failover now could lose some, or that a member is lost.',
   warning: '## Warnings\n\nA warning means that the cluster works, but needs attention.',
   advice:
-    "## Advice\n\nA working site may have these settings on purpose, so advice raises no alert and does not count as a risk to sessions. It appears in `health.advice`, in the metric `raftwall_advice{code,member}` and in that member's log. `doctor` shows the advice for its own machine as warnings.",
+    "## Advice\n\nSome of these settings can break sessions at a failover, but a site may have them on purpose. So advice raises no alert and does not change the verdict of `status`. Advice appears in `health.advice`, in the metric `raftwall_advice{code,member}` and in that member's log. `doctor` shows the advice for its own machine as warnings.",
   doctor:
     '## Doctor only\n\n`raftwall doctor` finds these problems. They do not appear in `status`, and raise no alert.',
 };
