@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { type Cluster, plan } from '../../src/index.ts';
+import { clientOf } from '../support/admin-client.ts';
 import { isGreen, waitGreen } from '../support/verdict.ts';
 import { sharedCluster, withMachines } from '../support/with-cluster.ts';
 
@@ -103,7 +104,7 @@ describe('with a slow take on fw2, the route ends at the active node', () => {
     step(name, async (cluster) => {
       const { raftwall } = cluster.firewall('fw2');
       const expectRoute = await beginTake(cluster, form);
-      await raftwall.command(['drain']);
+      await clientOf(cluster.firewall('fw2')).drain();
       expect(moves(cluster).at(-1)).toBe((await raftwall.status()).active);
       await expectRoute();
       await raftwall.command(['undrain']);

@@ -1,12 +1,10 @@
-import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
-import { type Cluster, type Firewall, hasCommit, olderTree } from '../../src/index.ts';
+import { type Cluster, hasCommit, olderTree } from '../../src/index.ts';
+import { clientOf } from '../support/admin-client.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { releases } from './releases.ts';
 
 const { commit } = releases.find(({ version }) => version === '0.4.0');
-const clientOf = ({ raftwall }: Firewall): AdminClient =>
-  new AdminClient(new NodeTransport({ socketPath: raftwall.socket }));
 
 it("the timeline names a member of release 0.4.0, and each reads the other's failovers", async ({
   skip,

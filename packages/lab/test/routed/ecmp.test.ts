@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { type Firewall, type RoutedSite, routedPlan } from '../../src/index.ts';
+import { clientOf } from '../support/admin-client.ts';
 import { keepPacketOrder } from '../support/packet-order.ts';
 import {
   activeOf,
@@ -74,7 +75,7 @@ it.each([
       expect((await site.takePaths(lost)).out.size).toBeGreaterThan(0);
 
       const drained = await choose(loser !== 'active');
-      await drained.raftwall.command(['drain']);
+      await clientOf(drained).drain();
       await site.takePaths(drained);
       await site.waitRoutes(without(all, drained));
       await sessions.expectAllGoOn();

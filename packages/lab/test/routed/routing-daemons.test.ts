@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Firewall, RoutedSite } from '../../src/index.ts';
+import { clientOf } from '../support/admin-client.ts';
 import {
   activeOf,
   expectAgreement,
@@ -106,7 +107,7 @@ it.each([
       };
 
       const tuples = tuplesOf(await flowsOf(first));
-      await first.raftwall.command(['drain']);
+      await clientOf(first).drain();
       expect((await site.routes()).flat()).not.toContain(first.index);
       await expectOnActive();
       expect(await sessions.losses()).toEqual({ retransmitted: 0, unanswered: 0 });

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { plan, waitOwners } from '../../src/index.ts';
 import { activeOf, without } from '../routed/routed-sessions.ts';
+import { clientOf } from '../support/admin-client.ts';
 import { servers, withSteeredSite } from './steered-site.ts';
 
 const targets = servers.map((host) => ({ host, port: plan.arrivalsPort }));
@@ -34,7 +35,7 @@ it.each([
       await site.waitRoutes(all);
 
       const drained = await choose(options.loser !== 'active');
-      await drained.raftwall.command(['drain']);
+      await clientOf(drained).drain();
       await site.takePaths(drained);
       await waitOwners(cluster, without(all, drained));
       await sleep(1_000);

@@ -1,12 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
 import { type Firewall, plan } from '../../src/index.ts';
+import { clientOf } from '../support/admin-client.ts';
 import { LineProcess } from '../support/line-process.ts';
 import { withCluster } from '../support/with-cluster.ts';
-
-const clientOf = ({ raftwall }: Firewall): AdminClient =>
-  new AdminClient(new NodeTransport({ socketPath: raftwall.socket }));
 
 it('G7 in mode sync, two queries from one port are no unprotected flow', () => {
   const options = {

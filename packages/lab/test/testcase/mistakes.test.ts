@@ -1,13 +1,13 @@
 import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { afterAll, expect, it, vi } from 'vitest';
 import { launchBrowser, WatchedPage } from '../../../dashboard/test/support/watched-page.ts';
 import { ClusterAuthority } from '../../src/cluster-authority.ts';
 import { dropPackets } from '../../src/faults/dropped-packets.ts';
 import { type Cluster, type Firewall, ManagedProcess, plan, waitFor } from '../../src/index.ts';
 import { PageDoor } from '../../src/page-door.ts';
+import { clientOf } from '../support/admin-client.ts';
 import { sharedCluster, withCluster } from '../support/with-cluster.ts';
 
 const RAFTWALL = fileURLToPath(new URL('../../../cli/bin/raftwall', import.meta.url));
@@ -27,8 +27,6 @@ const test = sharedCluster({
 });
 
 const fileOf = ({ directory }: Firewall, name: string): string => join(directory, 'run', name);
-const clientOf = ({ raftwall }: Firewall): AdminClient =>
-  new AdminClient(new NodeTransport({ socketPath: raftwall.socket }));
 
 function logOf(firewall: Firewall): Record<string, unknown>[] {
   const lines = readFileSync(fileOf(firewall, 'raftwalld.log'), 'utf8').split('\n').slice(0, -1);
