@@ -85,9 +85,11 @@ it('A3 K7 the addresses move from A to B and back within a second: no session is
       tookMs = await thereAndBack(cluster, first, second);
     }
     expect(tookMs).toBeLessThan(SECOND_MS);
+    // Until its new activation is committed, the log still shows the first firewall as active in the old epoch.
+    const epochNow = async () => (await first.raftwall.status()).epoch;
+    await expect.poll(epochNow, { timeout: 5_000 }).toBeGreaterThan(epoch);
     // Packets may be back before the windows that stood still are excused: they are sent again.
     await expectWhole(cluster, sessions, first, []);
-    expect((await first.raftwall.status()).epoch).toBeGreaterThan(epoch);
     await sameActivations(cluster);
     await sessions.close();
   });
