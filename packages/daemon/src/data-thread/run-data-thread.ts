@@ -16,6 +16,7 @@ export interface EnginePorts<Out> {
   readonly replyQueue: ReplyQueue | null;
   readonly arrivalQueue: ArrivalQueue | null;
   readonly refusalQueue: ReplyQueue | null;
+  readonly challengeQueue: ArrivalQueue | null;
   /** See `PeerLinks.send`. */
   readonly sendToPeer: (to: string, bytes: Uint8Array) => boolean;
   /** Sends a structured clone to the main thread. */
@@ -64,6 +65,7 @@ export function runDataThread<In, Out>(makeEngine: (ports: EnginePorts<Out>) => 
     replyQueue: queue.portOf('reply'),
     arrivalQueue: options.holdsArrivals ? queue.portOf('arrival') : null,
     refusalQueue: options.holdsArrivals ? queue.portOf('refusal') : null,
+    challengeQueue: options.holdsArrivals ? queue.portOf('challenge') : null,
     sendToPeer: (to, bytes) => links.send(to, bytes),
     post: (message) => post({ kind: 'engine', message }),
   };

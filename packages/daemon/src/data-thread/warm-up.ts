@@ -41,6 +41,7 @@ export async function warmUp(
         replyQueue: kernels[at]!.replyQueue,
         arrivalQueue: null,
         refusalQueue: null,
+        challengeQueue: null,
         sendToPeer: (_, bytes) => {
           paths[1 - at]!.onPeerMessage(node, bytes);
           return true;

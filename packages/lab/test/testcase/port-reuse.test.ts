@@ -74,3 +74,31 @@ it.each([
     }
   }),
 );
+
+it('on asymmetric paths, a connection opens although the server has an earlier one with its NAT port', () =>
+  withCluster(options, async (cluster) => {
+    const [fw1, fw2, fw3] = cluster.firewalls as [Firewall, Firewall, Firewall];
+    const { hostA, hostB } = cluster.topology;
+    await new LineProcess(hostB, 'hasty-server', [`${PORT}`]).line();
+    const connectFrom = (port: number) =>
+      new LineProcess(hostA, 'reused-port-client', [plan.hostB, `${PORT}`, `${port}`]).ask(
+        'connect',
+      );
+    // The first path shows what a single firewall does.
+    const paths = [
+      [fw1, fw1],
+      [fw1, fw2],
+      [fw2, fw3],
+      [fw2, fw1],
+    ] as const;
+    for (const [at, [out, back]] of paths.entries()) {
+      const rule = `-t nat -R POSTROUTING 1 -o eth0 -p tcp -j SNAT --to-source ${plan.virtualRight}:${20_000 + at}`;
+      for (const { namespace } of cluster.firewalls)
+        await namespace.exec('iptables', rule.split(' '));
+      await route(cluster, out, back, 4);
+      await connectFrom(10_000 + at);
+      await fw1.raftwall.command(['flows', 'delete', '--proto', 'tcp', '--dport', `${PORT}`]);
+
+      expect(await connectFrom(11_000 + at), `${out.id} and ${back.id}`).toBe(true);
+    }
+  }));

@@ -1,5 +1,6 @@
 import { Protocol } from '../constants.ts';
 import { budgetChains, budgetSets } from './arrival-budget.ts';
+import { challengeChains, challengeSets, holdRepeatedAck, noteStrayAck } from './challenge-acks.ts';
 import * as nft from './nft-expressions.ts';
 import { CtKey, Direction, type Expression, MetaKey } from './nft-expressions.ts';
 import {
@@ -80,6 +81,7 @@ const byFamily = families.map((family) => {
 export const arrivalSets: readonly NftSet[] = [
   ...byFamily.flatMap((it) => [it.passed, it.tried, it.ownTcp, it.ownPings, it.ownPorts]),
   ...budgetSets,
+  ...challengeSets,
 ];
 
 /** The chains that queue the packets which may be first replies, before conntrack sees them. */
@@ -92,7 +94,7 @@ export function arrivalChains(queue: Expression): readonly NftChain[] {
     chain(
       'arrival',
       [NF_INET_PRE_ROUTING, ARRIVAL_PRIORITY],
-      firstReplies(nft.goTo('hold_arrival')),
+      [holdRepeatedAck, ...firstReplies(nft.goTo('hold_arrival'))],
     ),
     chain('hold_arrival', null, [
       ...exempt,
@@ -110,6 +112,7 @@ export function arrivalChains(queue: Expression): readonly NftChain[] {
       [NF_INET_PRE_ROUTING, ARRIVED_PRIORITY],
       [
         ...exempt,
+        noteStrayAck,
         ...firstReplies(nft.jump('learn')),
         ...byFamily.flatMap(({ passed, tried }) => [
           [...isUdp, ...isConfirmed, ...update(passed), nft.accept],
@@ -119,6 +122,7 @@ export function arrivalChains(queue: Expression): readonly NftChain[] {
     ),
     ownTraffic(),
     ...budgetChains(queue),
+    ...challengeChains(queue),
   ];
 }
 

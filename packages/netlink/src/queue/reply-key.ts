@@ -8,6 +8,7 @@ const IPV6_HEADER_BYTES = 40;
 const EXTENSION_HEADERS: ReadonlySet<number> = new Set([0, 43, 44, 60]);
 const ICMP_HEADER_BYTES = 8;
 export const TCP_FLAGS_OFFSET = 13;
+const TCP_SYN = 0x02;
 const TCP_RST = 0x04;
 
 /** The types that quote the packet which has caused them, by protocol. */
@@ -17,8 +18,8 @@ export const icmpErrorTypes: ReadonlyMap<number, readonly number[]> = new Map([
 ]);
 
 export interface PacketKey {
-  /** Conntrack has seen only a `reply`. A `refusal` is an RST or an ICMP error. */
-  readonly kind: 'reply' | 'arrival' | 'refusal';
+  /** Conntrack has seen only a `reply`. A `refusal` is an RST or an ICMP error, and a `challenge` is a bare ACK. */
+  readonly kind: 'reply' | 'arrival' | 'refusal' | 'challenge';
   /** For a reply the flow's original tuple, otherwise the tuple under which conntrack will search. null if the headers are incomplete. */
   readonly key: ExpectingFlow | null;
 }
@@ -29,8 +30,13 @@ export function readArrival(packet: Buffer): PacketKey {
   if (icmpErrorTypes.get(protocol)?.includes(header[0]!)) {
     return { kind: 'refusal', key: keyOfReply(header.subarray(ICMP_HEADER_BYTES)) };
   }
-  const isReset = protocol === Protocol.tcp && (header[TCP_FLAGS_OFFSET]! & TCP_RST) !== 0;
-  return { kind: isReset ? 'refusal' : 'arrival', key: keyOfPacket(packet) };
+  const kind = protocol === Protocol.tcp ? kindOfSegment(header[TCP_FLAGS_OFFSET]!) : 'arrival';
+  return { kind, key: keyOfPacket(packet) };
+}
+
+function kindOfSegment(flags: number): PacketKey['kind'] {
+  if (flags & TCP_RST) return 'refusal';
+  return flags & TCP_SYN ? 'arrival' : 'challenge';
 }
 
 /**

@@ -28,6 +28,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly arrivalQueue?: ArrivalQueue | null;
   /** The same for RSTs that answer a SYN, and for ICMP errors, whose `key` is the inverse of the packet that they quote. */
   readonly refusalQueue?: ReplyQueue | null;
+  /** The same for bare ACKs that may answer a SYN. */
+  readonly challengeQueue?: ArrivalQueue | null;
   /** Only beside a routing daemon. */
   readonly routeSink?: RouteSink | null;
   /** Only with the section `failover`. */

@@ -4,7 +4,7 @@ import {
   FlowKeyProbe,
   type FlowRecord,
 } from '@raftwall/flow-table';
-import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
+import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { afterReply, isBegunHere, reopened } from '../flows/first-reply.ts';
 import { replyKeyOf, sameKey } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
@@ -140,6 +140,28 @@ export class Arrivals {
     );
   }
 
+  /** A bare ACK counts as the first reply to a SYN that another firewall has passed. It never fetches or reopens any other flow. */
+  holdChallenges(queue: ArrivalQueue): void {
+    const { ports, options } = this.#context;
+    const gate = new PacketGate(queue, ports.clock, () => {});
+    this.#gates.push(gate);
+    gate.listen(
+      () => this.#context.deadlineMs,
+      (added) => {
+        const claims: Choice[] = [];
+        const decide: Decide = (held, seen, isComplete) => {
+          const isLocal = seen.some(({ node }) => node === options.node);
+          const begun = seen.find(({ flow }) => awaitsAnswer(flow, held.key));
+          if (!isLocal && begun !== undefined) claims.push({ ...begun, held });
+          else if (isLocal || isComplete) gate.release([held]);
+          else return false;
+          return true;
+        };
+        this.#ask(added, decide, () => this.#claim(gate, claims.splice(0)));
+      },
+    );
+  }
+
   stop(): void {
     for (const gate of this.#gates) gate.stop();
   }
@@ -265,4 +287,9 @@ function choose(
 /** A firewall that lacks flows may give out the port of an open one. If it lacks none, the open one has just expired. */
 function hasLiveRival({ flow, isInSync }: Sighting, local: FlowFields | undefined): boolean {
   return !isInSync && local !== undefined && !isClosingTcp(local) && !sameKey(local, flow);
+}
+
+/** Whether the entry is of a SYN to which the packet may be the answer. */
+function awaitsAnswer(entry: FlowFields, packet: FlowKeyFields): boolean {
+  return entry.tcpState === TcpState.synSent && isBegunHere(entry) && !sameKey(entry, packet);
 }

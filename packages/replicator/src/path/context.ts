@@ -28,6 +28,7 @@ export interface PathPorts {
   readonly replyQueue?: ReplyQueue | null;
   readonly arrivalQueue?: ArrivalQueue | null;
   readonly refusalQueue?: ReplyQueue | null;
+  readonly challengeQueue?: ArrivalQueue | null;
   /** @returns false if there is no link; the message then goes through the node */
   readonly sendToPeer?: (to: string, bytes: Uint8Array) => boolean;
   readonly post: (message: FromPath) => void;

@@ -103,6 +103,7 @@ export class Rounds {
     );
     if (ports.arrivalQueue) this.#arrivals.holdReplies(ports.arrivalQueue);
     if (ports.refusalQueue) this.#arrivals.holdRefusals(ports.refusalQueue);
+    if (ports.challengeQueue) this.#arrivals.holdChallenges(ports.challengeQueue);
   }
 
   stop(): void {
