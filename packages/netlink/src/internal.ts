@@ -2,6 +2,7 @@
 
 export { writeEvent } from './conntrack/event-encoder.ts';
 export { hasIpsecPolicies, listBaseChains, listLinks } from './host/inventory.ts';
+export { SELECTORS_MAX } from './queue/queue-ruleset.ts';
 export { ForwardingLookup } from './routing/forwarding-lookup.ts';
 export type { KernelRoute } from './routing/kernel-route.ts';
 export { NeighborSocket } from './routing/neighbor-socket.ts';

@@ -83,6 +83,14 @@ describe("the kernel's share of the rules", () => {
     expect(selectorsOf(`{ default: sync, rules: ${rules} }`)).toEqual(['17 53 false', '* * true']);
   });
 
+  it('is every flow if the rules have too many ports, unless those come after the last sync', () => {
+    const ports = Array.from({ length: 256 }, (_, at) => 1_000 + 2 * at);
+    const many = `{ match: { ports: [${ports}] }, mode: none }`;
+    const ssh = '{ match: { protocols: tcp, ports: 22 }, mode: sync }';
+    expect(selectorsOf(`{ rules: [${many}, ${ssh}] }`)).toEqual(['* * true']);
+    expect(selectorsOf(`{ rules: [${ssh}, ${many}] }`)).toEqual(['6 22 true']);
+  });
+
   it('queues too much rather than too little where it cannot decide', () => {
     const rules = `[
       { match: { protocols: tcp, zones: 1 }, mode: none },

@@ -60,7 +60,7 @@ export function queueSets(selectors: readonly QueueSelector[]): readonly NftSet[
 }
 
 /** More selectors than this queue every flow: a packet would pass them one by one. */
-const SELECTORS_MAX = 200;
+export const SELECTORS_MAX = 200;
 export const NF_INET_LOCAL_OUT = 3;
 const NF_INET_POST_ROUTING = 4;
 /** After source NAT, where a reply has the inverse of its flow's original tuple. */
