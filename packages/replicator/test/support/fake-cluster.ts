@@ -115,6 +115,7 @@ export class FakeNode implements Consensus {
   readonly kernel = new FakeKernel();
   readonly arrivals = new FakeArrivals();
   readonly refusals = new FakeArrivals();
+  readonly challenges = new FakeArrivals();
   readonly outcomes = new Map<number, Outcome>();
   #connected = true;
   /** What it proposes reaches the log, and nothing of the log reaches it. */
@@ -228,6 +229,7 @@ export class FakeNode implements Consensus {
       replyQueue: overrides.replication ? this.kernel.replyQueue : null,
       arrivalQueue: overrides.replication?.asymmetric ? this.arrivals : null,
       refusalQueue: overrides.replication?.asymmetric ? this.refusals : null,
+      challengeQueue: overrides.replication?.asymmetric ? this.challenges : null,
       routeSink: this.routeSink,
       wallClockMs: this.wallClockMs,
       portsOf: (group) => ({

@@ -254,3 +254,24 @@ describe('a refusal on asymmetric paths', () => {
     expect(fw1.refusals.released).toEqual([id]);
   });
 });
+
+describe('a bare ACK on asymmetric paths', () => {
+  it('gets the flow of a SYN that another firewall has passed', async () => {
+    const { clock, fw2, fw3 } = await site();
+    fw3.kernel.born(request());
+    const id = fw2.challenges.holdReplyTo(request());
+    await clock.advance(1);
+    expect([fw2.challenges.released, fw2.kernel.has(request())]).toEqual([[id], true]);
+  });
+
+  it.each([
+    ['open', flowOf()],
+    ['closing', flowOf({ state: FIN_WAIT })],
+  ])('does not bring back a deleted flow that is still %s in another kernel', async (_, flow) => {
+    const { clock, fw1, fw2, fw3 } = await site();
+    fw3.kernel.unobserved(flow);
+    const id = fw2.challenges.holdReplyTo(flow);
+    await clock.advance(1);
+    expect([fw2.challenges.released, fw1.kernel.log, fw2.kernel.log]).toEqual([[id], [], []]);
+  });
+});
