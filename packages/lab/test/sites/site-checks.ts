@@ -18,8 +18,10 @@ import { ARRIVAL_PORTS, SERVER_PORT, type Session, sessionsOf } from './descript
 const OUTAGE_FLOWS = 40_000;
 /** In `async`, a crash may lose a connection that is younger than this. */
 const REPLICATION_MS = 100;
-/** In `async`, a VIP that moves between a handshake and its first answer is faster than the flow. These firewalls then send a reset. */
+/** In `async`, a VIP that moves between a handshake and its first answer is faster than the flow. The connection is then reset, or stays silent behind a SYN proxy. */
 const OVERTAKEN_MAX = 2;
+/** The VIPs move one by one, and keepalived reports its state after that. */
+const MOVE_MS = 250;
 const RAFTWALL = join(import.meta.dirname, '../../../cli/bin/raftwall');
 
 /** The steps and checks that every site of the catalogue goes through. */
@@ -155,13 +157,20 @@ export class SiteChecks {
   }
 
   /** None is dead, except those that the crash or a move overtook. A site that declares its TCP sessions as lost must lose these too. */
-  expectArrivals({ dead }: ArrivalsReport, crash: { fromMs: number; toMs: number }): void {
+  expectArrivals(
+    { dead }: ArrivalsReport,
+    crash: { fromMs: number; toMs: number },
+    log: string,
+  ): void {
     const lost = dead.filter(
       ({ establishedAtMs: atMs }) => atMs! < crash.fromMs - REPLICATION_MS || atMs! > crash.toMs,
     );
     if (this.#sessions.some((it) => it.kind === 'tcp' && it.lost)) expect(lost).not.toEqual([]);
     else {
-      const overtaken = lost.filter((it) => !it.wasAnswered && it.failure === 'ECONNRESET');
+      const changes = log.matchAll(/"time":"(.+?)".*(has the VIP|The VRRP state is)/g);
+      const movesAtMs = [...changes].map(([, time]) => Date.parse(time));
+      const isAtMove = (atMs) => movesAtMs.some((it) => Math.abs(it - atMs) < MOVE_MS);
+      const overtaken = lost.filter((it) => !it.wasAnswered && isAtMove(it.establishedAtMs));
       expect(lost, `dead: ${JSON.stringify({ crash, lost })}`).toEqual(
         overtaken.slice(0, OVERTAKEN_MAX),
       );

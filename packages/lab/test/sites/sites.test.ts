@@ -48,8 +48,8 @@ it.for(readSites().map((site) => [site.name, site] as const))(
       await annotate(
         `new connections: ${report.dead.length} of ${report.established} dead, ${report.neverOpened} never opened`,
       );
-      running.expectArrivals(report, crash);
       const logs = daemonLogs(cluster.directory).map((file) => readFileSync(file, 'utf8'));
+      running.expectArrivals(report, crash, logs.join(''));
       expect(logs.join('').match(/.*(path-failed|Could not check the interfaces).*/g)).toBeNull();
       if (running.losesSessions) await running.expectVerified(first);
       else await running.expectChecksTellTheTruth(first);
