@@ -1,9 +1,8 @@
 import type { Firewall } from '@raftwall/lab';
 import { type ConntrackEntry, ConntrackStatus } from '@raftwall/netlink';
-import { type Benchmark, isRaftwall, type Options, type Sample, type Side } from '../benchmark.ts';
+import type { Benchmark, Options, Sample, Side } from '../benchmark.ts';
 import { type Lab, namespaceOf } from '../lab/lab.ts';
-import { prefer, setRealTime } from '../lab/launcher.ts';
-import { type PacketSource, usePacketLab } from '../lab/packet-lab.ts';
+import { type PacketSource, preferSource, usePacketLab } from '../lab/packet-lab.ts';
 import { type Loss, lossOf } from '../load/burst-loss.ts';
 import { dumpFlows, type FlowSet } from '../load/flow-set.ts';
 import { burstRates, findOverload, transitMsMax } from '../load/overload-search.ts';
@@ -55,10 +54,7 @@ First the rate rises in steps from ${figure(burstRates[0]!)} to ${figure(burstRa
 async function validRun(side: Side, options: Options): Promise<Sample | null> {
   for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
     const sample = await usePacketLab(side, options, (lab, source) => {
-      // conntrackd gives itself the highest priority.
-      if (!isRaftwall(side)) for (const pid of lab.pids) setRealTime(pid, 98);
-      setRealTime(source.pid, 99);
-      for (const pid of lab.cluster.firewalls.flatMap((it) => it.keepalived.pids)) prefer(pid);
+      preferSource(source, lab, side);
       return measure(lab, source, options);
     });
     if (sample['reached']! >= reachedShareMin * options.rate!) return sample;

@@ -1,7 +1,7 @@
 import { type Firewall, waitFor } from '@raftwall/lab';
 import { type Benchmark, isRaftwall, type Row, type Sample, type Side } from '../benchmark.ts';
 import { type Lab, type LabOptions, namespaceOf } from '../lab/lab.ts';
-import { usePacketLab } from '../lab/packet-lab.ts';
+import { type PacketSource, preferSource, usePacketLab } from '../lab/packet-lab.ts';
 import { dumpFlows } from '../load/flow-set.ts';
 import { type PacketLoad, scripts } from '../load/packet-plan.ts';
 import { figure } from '../report/page.ts';
@@ -29,34 +29,46 @@ export const packets: Benchmark = {
   name: 'packets',
   title: 'CPU per short connection',
   method: `TCP connections of 80 ms begin at random times, and their packets pass SNAT. TIME_WAIT lasts a second.
-Each rate runs for 8 s after 6 s of warm-up, and for 2 s with conntrackd.`,
-  rows: [...rates.flatMap(rowsOf), ...rates.flatMap(rowsOf).map(gathered)],
+Each rate runs for 8 s after 6 s of warm-up, and for 2 s with conntrackd. The source has real-time priority above all daemons.`,
+  rows: [
+    ...rates.flatMap(rowsOf),
+    { key: 'reached@5000', title: '5,000 flows/s: rate that the source reached' },
+    ...rates.flatMap(rowsOf).map(gathered),
+  ],
   sides: ['raftwall', 'release', 'gather', 'conntrackd', 'cache'],
   showsRelease: true,
   settings,
   measure: (side, options) =>
-    withPackets(side, { ...options, cluster: { sysctls: shortTimeWait } }, async (lab, send) => {
-      const { rate, seconds = isRaftwall(side) ? 8 : 2 } = options;
-      const sample: Sample = {};
+    withPackets(
+      side,
+      { ...options, cluster: { sysctls: shortTimeWait } },
+      async (lab, send, source) => {
+        preferSource(source, lab, side);
+        const { rate, seconds = isRaftwall(side) ? 8 : 2 } = options;
+        const sample: Sample = {};
 
-      // The kernel collects expired entries up to a minute late. A dump does so at once, so each measurement has its own deletes.
-      const sendAll = async (perSecond: number, length: number): Promise<number> => {
-        const flows = await send([{ kind: 'short', perSecond }], length);
-        await waitFor(
-          'the connections have expired',
-          async () =>
-            (
-              await Promise.all(lab.cluster.firewalls.map((it) => count(it, scripts.short.port)))
-            ).every((it) => it === 0) || null,
-          { intervalMs: 300 },
-        );
-        return flows;
-      };
-      if (isRaftwall(side)) await sendAll(5_000, options['warm-up'] ?? 6);
-      for (const it of rate === undefined ? rates : [rate])
-        Object.assign(sample, await cpuOf(lab, it, () => sendAll(it, seconds)));
-      return sample;
-    }),
+        // The kernel collects expired entries up to a minute late. A dump does so at once, so each measurement has its own deletes.
+        const sendAll = async (perSecond: number, length: number): Promise<number> => {
+          const startMs = performance.now();
+          const flows = await send([{ kind: 'short', perSecond }], length);
+          const sendingMs = performance.now() - startMs - scripts.short.steps.at(-1)!.atMs;
+          sample[`reached@${perSecond}`] = (1_000 * flows) / sendingMs;
+          await waitFor(
+            'the connections have expired',
+            async () =>
+              (
+                await Promise.all(lab.cluster.firewalls.map((it) => count(it, scripts.short.port)))
+              ).every((it) => it === 0) || null,
+            { intervalMs: 300 },
+          );
+          return flows;
+        };
+        if (isRaftwall(side)) await sendAll(5_000, options['warm-up'] ?? 6);
+        for (const it of rate === undefined ? rates : [rate])
+          Object.assign(sample, await cpuOf(lab, it, () => sendAll(it, seconds)));
+        return sample;
+      },
+    ),
 };
 
 export const mix: Benchmark = {
@@ -113,13 +125,13 @@ async function count(firewall: Firewall, port: number): Promise<number> {
 function withPackets<Result>(
   side: Side,
   options: LabOptions,
-  work: (lab: Lab, send: Send) => Promise<Result>,
+  work: (lab: Lab, send: Send, source: PacketSource) => Promise<Result>,
 ): Promise<Result> {
   return usePacketLab(side, options, async (lab, source) => {
     const { active, standbys } = lab;
     const send: Send = async (loads, seconds) =>
       (await source.ask<'run'>({ kind: 'run', loads, seconds })).flows;
-    const sample = await work(lab, send);
+    const sample = await work(lab, send, source);
     lab.assertNoFailover();
     const added = await send([{ kind: 'session', perSecond: 1_000 }], 0.1);
     const sessions = await count(active, scripts.session.port);

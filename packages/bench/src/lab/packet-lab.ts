@@ -1,8 +1,9 @@
 import { type Firewall, plan } from '@raftwall/lab';
-import type { Side } from '../benchmark.ts';
+import { isRaftwall, type Side } from '../benchmark.ts';
 import { AskedProcess } from '../load/asked-process.ts';
 import { type PacketAnswer, type PacketRequest, sides } from '../load/packet-plan.ts';
 import { Lab, type LabOptions } from './lab.ts';
+import { prefer, setRealTime } from './launcher.ts';
 
 export type PacketSource = AskedProcess<PacketRequest, PacketAnswer>;
 
@@ -32,6 +33,14 @@ export async function usePacketLab<Value>(
   } finally {
     await source?.end();
   }
+}
+
+/** A daemon cannot slow real packets down. If it could interrupt the source, it would wake for each event, and never read several at once. */
+export function preferSource(source: PacketSource, lab: Lab, side: Side): void {
+  // conntrackd gives itself the highest priority.
+  if (!isRaftwall(side)) for (const pid of lab.pids) setRealTime(pid, 98);
+  setRealTime(source.pid, 99);
+  for (const pid of lab.cluster.firewalls.flatMap((it) => it.keepalived.pids)) prefer(pid);
 }
 
 /** A tun device without a process has no carrier, which is a failed port to the path checks. An empty bridge has one. */
