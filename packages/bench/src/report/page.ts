@@ -24,6 +24,7 @@ const introduction = `- raftwall runs on three firewalls, with TLS and the prior
   \`DisableExternalCache\`. With the "external cache", its default, flows reach the standby's kernel only at a failover.
 - A column with a version has that release of raftwall, on the same Node.js. The sides run in turns, and "ratio" is the median of raftwall / release over these pairs, or the ratio of the means.
 - Figures are medians unless a mean or a total is named, with raftwall's range in brackets. All firewalls and the load share one machine, so times include the wait for a core.
+- Compare figures only within a table. On a virtual machine, the same work can take 1.7 times as long a few hours later, and delays grow tenfold once the cores are full.
 
 [packages/bench](../../packages/bench/README.md) generates this page from [results.json](results.json), which has every run.
 [Faults](faults.md) has the effect of each fault on sessions.`;
@@ -35,7 +36,7 @@ const columns: readonly (readonly [Side, string])[] = [
 
 /** The page names its commit and machine once. A section that was measured otherwise names its own. */
 export function pageOf(benchmarks: readonly Benchmark[], results: Results): string {
-  const origin = originOf(results[benchmarks[0]!.name]);
+  const origin = commonest(benchmarks.map(({ name }) => originOf(results[name])));
   const sections = benchmarks.flatMap((benchmark) => {
     const result = results[benchmark.name];
     const own = originOf(result) === origin ? [] : [originOf(result)];
@@ -47,6 +48,11 @@ export function pageOf(benchmarks: readonly Benchmark[], results: Results): stri
     ];
   });
   return `${['# Performance', origin, introduction, ...sections].join('\n\n')}\n`;
+}
+
+function commonest(texts: readonly string[]): string {
+  const countOf = (text: string): number => texts.filter((it) => it === text).length;
+  return texts.reduce((best, it) => (countOf(it) > countOf(best) ? it : best));
 }
 
 function originOf(result: Result | undefined): string {

@@ -85,7 +85,16 @@ describe("the README's figures", () => {
   it('are up to date: npm run bench -w bench -- page', () => {
     const readme = readFileSync(join(benchmarksDirectory, '../../README.md'), 'utf8');
     expect(readme).toBe(withHeadlines(readme, benchmarks, readResults()));
-    for (const row of ['Pause', 'Replication delay', 'CPU at 5,000', 'Short HTTP', 'Memory with'])
+    for (const row of [
+      'Pause',
+      'Replication delay',
+      'CPU at 5,000',
+      'Highest rate',
+      'Short HTTP',
+      'CPU at rest',
+      'Memory at rest',
+      'Memory with',
+    ])
       expect(readme).toContain(`| [${row}`);
   });
 
