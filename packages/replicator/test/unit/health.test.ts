@@ -194,6 +194,17 @@ describe('the health', () => {
     expect(fw2.health.problems[0]?.cause).toMatch(/^The firewall is up, but raftwalld is not/);
   });
 
+  it('does not log a difference as resolved while one of its firewalls is lost', async () => {
+    const { clock, fw1, fw3 } = await watchedCluster();
+    fw1.problems = [problem('rules-differ', null, 'The rules differ.', { peers: ['fw1', 'fw3'] })];
+    await clock.advance(2_000);
+    fw3.node.connected = false;
+    fw1.contacts.set('fw3', refused);
+    fw1.problems = [];
+    await clock.advance(5_000);
+    expect(fw1.log.filter((line) => line.includes('rules'))).toEqual(['error The rules differ.']);
+  });
+
   it('does not count a silent member towards the quorum, nor its problems as resolved', async () => {
     const { cluster, clock, fw1, fw3 } = await watchedCluster();
     fw1.contacts.set('fw3', { isOutboundOnly: true });

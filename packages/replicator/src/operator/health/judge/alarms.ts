@@ -3,7 +3,7 @@ import type { NodeStatus } from '../../views/status.ts';
 import { isLost } from '../facts/quorum.ts';
 import { momentMs } from '../registry/problem-kind.ts';
 import { rowOf } from '../registry/problems.ts';
-import { causeOf, withConsequences } from './consequences.ts';
+import { causeOf, names, withConsequences } from './consequences.ts';
 import { explains, isOpenEnded, type TimedPlan } from './plans.ts';
 
 /** A problem over time. */
@@ -116,7 +116,7 @@ export function unresolvedTracks(
     if (alarm === null || keys.has(alarmKey(problem))) return false;
     const { needsQuorum, keepMs = 0 } = rowOf(problem);
     const isHidden =
-      (needsQuorum && !quorum) || members.some((it) => it.id === problem.member && isLost(it));
+      (needsQuorum && !quorum) || members.some((it) => names(problem, it.id) && isLost(it));
     return isHidden || nowMs - seenMs < keepMs + momentMs;
   });
 }

@@ -83,7 +83,7 @@ function causesOf(effect: Problem, problems: readonly Problem[], cluster: Cluste
     });
 }
 
-function names({ member, peers = [] }: Problem, id: string | null): boolean {
+export function names({ member, peers = [] }: Problem, id: string | null): boolean {
   return id !== null && (member === id || peers.includes(id));
 }
 
