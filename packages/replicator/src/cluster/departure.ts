@@ -48,6 +48,10 @@ export class Departure {
     this.#dependencies = dependencies;
   }
 
+  get isDrained(): boolean {
+    return this.#dependencies.groups.some(({ state }) => state.isDrained);
+  }
+
   /** Waits only while another node could take over. */
   async leave(): Promise<void> {
     const { groups, consensus, routes } = this.#dependencies;

@@ -12,6 +12,15 @@ const errorsOf = ({ problems }) =>
 const healthyStatus = async () => (await watchedCluster()).fw1.admin.status();
 
 describe('V5 planned work', () => {
+  it('a drain or an undrain that changes nothing is no event', async () => {
+    const { clock, fw2 } = await watchedCluster();
+    const actions = [];
+    fw2.node.replicator.events.onAction(({ kind }) => actions.push(kind));
+    for (const command of ['undrain', 'drain', 'drain', 'undrain'])
+      await Promise.all([fw2.admin[command](), clock.advance(500)]);
+    expect(actions).toEqual(['drain', 'undrain']);
+  });
+
   it('a drain is unsafe at once, and no error until the operator ends it', async () => {
     const { clock, fw1, fw2 } = await watchedCluster('follow', ['fw3']);
     void fw2.admin.drain();

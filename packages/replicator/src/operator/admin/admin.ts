@@ -196,15 +196,17 @@ export class Admin implements AdminPort {
 
   async drain(isPersistent = false): Promise<void> {
     const atMs = Date.now();
+    const wasDrained = this.#node.parts.departure.isDrained;
     await this.#node.drain();
-    this.#node.events.noteAction({ kind: 'drain', atMs });
+    if (!wasDrained) this.#node.events.noteAction({ kind: 'drain', atMs });
     if (isPersistent) await this.#sources?.keepDrained?.(true);
   }
 
   async undrain(): Promise<void> {
     await this.#sources?.keepDrained?.(false);
+    const wasDrained = this.#node.parts.departure.isDrained;
     this.#node.undrain();
-    this.#node.events.noteAction({ kind: 'undrain', atMs: Date.now() });
+    if (wasDrained) this.#node.events.noteAction({ kind: 'undrain', atMs: Date.now() });
   }
 
   async takeSnapshot(): Promise<BackupInfo> {

@@ -80,6 +80,7 @@ export interface AdministeredNode extends TableNode {
   readonly isBarred: boolean;
   readonly parts: {
     readonly consensus: Consensus;
+    readonly departure: { readonly isDrained: boolean };
     readonly firewall?: {
       readonly proof: ProofParts;
       readonly groups?: readonly AdministeredGroup[];
