@@ -135,10 +135,21 @@ function reportUnknown(
   const known = Object.keys(fields);
   for (const key of Object.keys(value)) {
     if (known.some((it) => it.toLowerCase() === key.toLowerCase())) continue;
-    const guess = nearest(key, known);
-    const hint = guess === null ? '' : `, did you mean ${guess}?`;
-    faults.add([...at, key], `is not a known key${hint}`, known.join(', '));
+    faults.add([...at, key], `is not a known key${hintFor(key, known)}`, known.join(', '));
   }
+}
+
+function hintFor(key: string, known: readonly string[]): string {
+  // The manual and the messages name a nested key in this way.
+  if (known.some((it) => key.startsWith(`${it}.`))) {
+    const nested = key
+      .split('.')
+      .reduceRight((inner, name) => `{ ${name}: ${inner} }`, 'VALUE')
+      .slice(2, -2);
+    return `. A dot stands for a nested key, so write "${nested}"`;
+  }
+  const guess = nearest(key, known);
+  return guess === null ? '' : `, did you mean ${guess}?`;
 }
 
 /** Bounds of a list. */

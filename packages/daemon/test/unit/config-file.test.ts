@@ -365,6 +365,11 @@ capture:
       'vrpr: is not a known key, did you mean vrrp?',
     ],
     [
+      'a key with dots, as the manual names it',
+      (it) => Object.assign(it, { 'capture.gatherMs': 10 }),
+      'capture.gatherMs: is not a known key. A dot stands for a nested key, so write "capture: { gatherMs: VALUE }"',
+    ],
+    [
       'a repeated id',
       (it) => {
         it.cluster['members'] = [
