@@ -23,8 +23,8 @@ export function durationSeconds(text: string): number | null {
 }
 
 /**
- * A time of day is its last occurrence. For `until` beside `since`, it is the first one after that. `until` includes the whole day,
- * minute or second that it names.
+ * A time of day is its last occurrence. For `until` beside a date or time in `since`, it is the first one after that. `until` includes the
+ * whole day, minute or second that it names.
  *
  * @throws {UsageError}
  */
@@ -35,7 +35,9 @@ export function periodOf(
   const period: { sinceMs?: number; untilMs?: number } = {};
   if (since !== undefined) period.sinceMs = Math.max(0, spanOf('--since', since, nowMs).firstMs);
   if (until === undefined) return period;
-  period.untilMs = Math.max(0, spanOf('--until', until, nowMs, period.sinceMs).lastMs);
+  const isSinceDuration = durationSeconds(since?.trim() ?? '') !== null;
+  const afterMs = isSinceDuration ? undefined : period.sinceMs;
+  period.untilMs = Math.max(0, spanOf('--until', until, nowMs, afterMs).lastMs);
   if (period.untilMs < (period.sinceMs ?? 0))
     throw new UsageError(`--until ${until} is before --since ${since}`);
   return period;
