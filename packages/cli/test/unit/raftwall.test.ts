@@ -314,6 +314,14 @@ not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ra
     ]);
   });
 
+  it('a refused drain warns against a reboot', async () => {
+    node.refuseWith('not-ready', 'no standby');
+    expect(await raftwall('drain')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/no standby.*\n.*do not reboot it/),
+    });
+  });
+
   it('drain and undrain say what they mean', async () => {
     node.current = drainedStatus();
     expect(await raftwall('drain')).toMatchObject({
