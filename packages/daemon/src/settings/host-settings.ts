@@ -2,10 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { deleteTable } from '@raftwall/netlink';
 import { STEERING_FAMILIES, STEERING_TABLE } from '@raftwall/netlink/constants';
 import type { Replicator } from '@raftwall/replicator';
+import { prepareRules } from '@raftwall/replicator/internal';
 import type { DaemonConfig } from '../config/options.ts';
 import type { Host } from '../host/host.ts';
-import { kernelOptions, liveOptions } from '../part-options.ts';
+import { kernelOptions, liveOptions, replicationOptions } from '../part-options.ts';
 import type { Logger } from '../runtime/logger.ts';
+import { inSlices } from '../runtime/pacing.ts';
 import { HostSteering, sidesOf } from '../steering/host-steering.ts';
 import { vipsOf } from '../vrrp/vrrp.ts';
 
@@ -37,6 +39,7 @@ export class HostSettings {
   async apply(config: DaemonConfig): Promise<void> {
     const host = this.#host;
 
+    await inSlices(prepareRules(replicationOptions(config)));
     await host.thread.setEventFilter(kernelOptions(config));
     await this.#steer(config);
     await host.queueKeeper.follow(config);

@@ -6,6 +6,8 @@ import { isInZone, markOf, touches } from './flow-place.ts';
 
 type FlowTest = (flow: FlowFields) => boolean;
 
+const compiled = new WeakMap<FlowMatch, FlowTest>();
+
 /** Decides a flow's replication mode. The first rule that matches wins. */
 export class ReplicationRules {
   /** Whether a flow can be in mode `sync`. */
@@ -25,13 +27,27 @@ export class ReplicationRules {
     this.hasSync = modes.includes('sync');
     this.skipsFlows = modes.includes('none') || modes.includes('delayed');
     this.#default = { mode: options.default, afterMs: options.afterMs };
-    this.#rules = options.rules.map((rule) => ({ ...rule, matches: compile(rule.match) }));
+    this.#rules = options.rules.map((rule) => ({ ...rule, matches: testOf(rule.match) }));
   }
 
   of(flow: FlowFields): Replication {
     for (const rule of this.#rules) if (rule.matches(flow)) return rule;
     return this.#default;
   }
+}
+
+/** Compiles one rule in each step, ahead of `replace`. To parse thousands of prefixes at once would stall the event loop. */
+export function* prepareRules({ rules }: ReplicationOptions): Generator<void> {
+  for (const { match } of rules) {
+    testOf(match);
+    yield;
+  }
+}
+
+function testOf(match: FlowMatch): FlowTest {
+  const test = compiled.get(match) ?? compile(match);
+  compiled.set(match, test);
+  return test;
 }
 
 export function hasMark(flow: FlowFields, marks: readonly MarkMatch[]): boolean {

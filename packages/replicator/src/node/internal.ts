@@ -1,6 +1,7 @@
 // For raftwall's own packages. These names may change in any release.
 
 export { parseAddress } from '../flows/address.ts';
+export { prepareRules } from '../flows/replication-rules.ts';
 export type { Action } from '../log/event-log.ts';
 export { allBuckets } from '../log/steering-map.ts';
 export type { MoveState, TrafficWatch } from '../operator/admin/drill.ts';
