@@ -1,12 +1,18 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { firewallAddresses, plan } from '../../src/index.ts';
+import { firewallAddresses, plan, reniceThreads, unitEnvironment } from '../../src/index.ts';
 import { waitGreen } from '../support/verdict.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
 // In `strict`, a stall of 240 ms already moves the VIPs.
-const shared = sharedCluster({ mode: 'strict', tls: true, hasCaKey: true });
+const shared = sharedCluster(
+  { mode: 'strict', tls: true, hasCaKey: true, environment: unitEnvironment },
+  async (cluster) => {
+    await cluster.start();
+    cluster.firewalls.forEach(reniceThreads);
+  },
+);
 
 const step = (name, scenario) =>
   shared(`${name}: leadership and the VIPs stay`, async (cluster) => {
