@@ -107,7 +107,7 @@ export const longParts = {
     { name: 'load', alone: true },
     { name: 'full-cores', projects: ['verdict'], only: ['no-false-takeover'], alone: true },
     { name: 'soak' },
-    { name: 'quiet', projects: ['verdict'], only: ['no-false-alarm'] },
+    { name: 'quiet', projects: ['verdict'], only: ['no-false-alarm'], alone: true },
   ],
   boot: [
     { name: 'boot-12', ...bootFiles },
