@@ -32,6 +32,14 @@ async function applied(node: RaftNode<number>, index: Index): Promise<void> {
   }
 }
 
+/** A member can apply an entry before its acknowledgement has reached the leader. */
+async function acknowledgedByAll(leader: RaftNode<number>): Promise<void> {
+  const { commitIndex } = leader.status();
+  while (leader.status().members.some(({ matchIndex }) => (matchIndex ?? 0) < commitIndex)) {
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
+
 describe('membership of a node', () => {
   let network: LocalNetwork;
   let cluster: Map<string, LocalMember>;
@@ -81,6 +89,7 @@ describe('membership of a node', () => {
     expect(peers.get(leader.id)).toContain('d');
     await applied(newcomer, leader.status().commitIndex);
     expect(newcomer.status().members.find(({ id }) => id === 'd')?.role).toBe('learner');
+    await acknowledgedByAll(leader);
     const grown = await leader.promote('d');
     expect(grown).toMatchObject({ voters: [...founders, 'd'], votersOutgoing: [], learners: [] });
     const leaver = founders.find((id) => id !== leader.id)!;
@@ -140,10 +149,7 @@ describe('membership of a node', () => {
     for (let i = 0; i < 5; i++) await leader.propose(Uint8Array.of(i));
     const { commitIndex } = leader.status();
     for (const { node } of cluster.values()) await applied(node, commitIndex);
-    // What all members hold is told by the answers to the next heartbeat.
-    while (leader.status().members.some(({ matchIndex }) => (matchIndex ?? 0) < commitIndex)) {
-      await new Promise((resolve) => setImmediate(resolve));
-    }
+    await acknowledgedByAll(leader);
     expect(await leader.compact(commitIndex)).toBe(configIndex - 1);
     const { store } = cluster.get(leader.id)!;
     const { id } = leader;

@@ -109,7 +109,7 @@ describe('a hostile sender of snapshots', () => {
     peer.send(...frames());
     await peer.closed;
     expect(b.counts.of('badFramesTotal')).toBe(1);
-    expect(shelf.openWriters).toBe(0);
+    await expect.poll(() => shelf.openWriters).toBe(0);
     expect(shelf.isFinished).toBe(false);
     expect(Buffer.compare(shelf.content, content.subarray(0, shelf.content.length))).toBe(0);
   });
@@ -128,7 +128,7 @@ describe('a hostile sender of snapshots', () => {
     await peer.closed;
     expect(b.counts.of('snapshotReceivedBytesTotal')).toBe(snapshotWindowBytes);
     expect(b.counts.of('badFramesTotal')).toBe(1);
-    expect(shelf.openWriters).toBe(0);
+    await expect.poll(() => shelf.openWriters).toBe(0);
   });
 
   it('that stops in the middle loses its place, though it answers pings', async () => {
@@ -306,7 +306,7 @@ describe('random and mutated bytes', () => {
       );
       expect(b.counts.of('badFramesTotal')).toBeGreaterThan(50);
       for (const shelf of shelves) {
-        expect(shelf.openWriters).toBe(0);
+        await expect.poll(() => shelf.openWriters).toBe(0);
         expect(Buffer.compare(shelf.content, content.subarray(0, shelf.content.length))).toBe(0);
       }
       if (lane === 'snapshot') expect(shelves.length).toBeGreaterThan(20);
