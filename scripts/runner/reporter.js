@@ -5,7 +5,7 @@
  * @property {string} file
  * @property {number} passed
  * @property {number} skipped
- * @property {string[]} failures The names of the failed tests.
+ * @property {string[]} failures The failed tests, each with the start of its error message.
  * @property {number} seconds
  */
 
@@ -13,6 +13,7 @@
 export const RESULT_MARK = '##result ';
 /** Such tests show the progress, because vitest prints nothing before their file ends. */
 const SLOW_MS = 30_000;
+const MESSAGE_LENGTH_MAX = 200;
 
 /** A reporter for vitest, which passes each file's result to the runner. */
 // biome-ignore lint/style/noDefaultExport: vitest loads the default export.
@@ -44,10 +45,17 @@ function isLeftOut({ tags, project }) {
   return tags.some((tag) => project.config.tagsFilter?.includes(`!${tag}`));
 }
 
+/** @param {TestCase} test */
+function describeFailure(test) {
+  const message = test.result().errors?.[0]?.message ?? '';
+  const [firstLine] = message.split('\n');
+  return `${test.fullName}: ${firstLine.slice(0, MESSAGE_LENGTH_MAX)}`;
+}
+
 /** @param {TestModule} module */
 function report(module) {
   const { children } = module;
-  const failures = [...children.allTests('failed')].map((test) => test.fullName);
+  const failures = [...children.allTests('failed')].map(describeFailure);
   if (failures.length === 0 && module.state() === 'failed')
     failures.push('An import or a hook failed.');
   /** @type {FileResult} */

@@ -65,7 +65,7 @@ it('an interrupted run goes on with the unfinished files, and never retries a fa
   expect(started()).toEqual(['flaky', 'good', 'slow', 'slow']);
   expect(tableOf(jobs, recorded()).slice(1)).toEqual([
     expect.stringMatching(/^toys +3 +0 +2 +1 +1 +0\.\d$/),
-    'FAIL [toy] flaky.test.js: fails once',
+    "FAIL [toy] flaky.test.js: fails once: ENOENT: no such file or directory, stat 'resumed'",
     '2 passed, 1 failed, 1 skipped',
   ]);
 });
