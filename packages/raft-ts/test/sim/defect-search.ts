@@ -8,6 +8,8 @@ import type { CompiledSources, Patch } from './compiled-sources.ts';
 /** A defect that is made on purpose. */
 export interface Defect extends Pick<SwarmOptions, 'choice' | 'scenario'> {
   readonly patches: readonly Patch[];
+  /** Changes to the simulator that make a rare situation common. The run without the defect has them too. */
+  readonly conditions?: readonly Patch[];
   /** The message of the check that fails. */
   readonly found: RegExp;
   /** The seed that found it last. */
@@ -29,11 +31,16 @@ export class DefectSearch {
   }
 
   async expectFound(name: string, defect: Defect): Promise<void> {
-    const failure = await this.#sources.withPatches(defect.patches, () => this.#find(defect));
+    const { conditions = [] } = defect;
+    const patches = [...defect.patches, ...conditions];
+    const failure = await this.#sources.withPatches(patches, () => this.#find(defect));
     expect(failure, `a seed that fails with ${defect.found}`).toBeDefined();
     const { seed } = failure!;
     if (seed !== defect.seed) console.log(`${name}: change its seed to ${seed}`);
-    const control = await this.#run(defect, seed, 1, this.#sound);
+    const workers = conditions.length === 0 ? this.#sound : undefined;
+    const control = await this.#sources.withPatches(conditions, () =>
+      this.#run(defect, seed, 1, workers),
+    );
     expect(control?.message, `seed ${seed} without the defect`).toBeUndefined();
   }
 

@@ -1,13 +1,20 @@
 import type { Patch } from '../../../raft-ts/test/sim/compiled-sources.ts';
 import type { Defect } from '../../../raft-ts/test/sim/defect-search.ts';
 
-interface RemovedGuard extends Pick<Defect, 'patches' | 'found' | 'seed'> {
+interface RemovedGuard extends Pick<Defect, 'patches' | 'conditions' | 'found' | 'seed'> {
   readonly guard: string;
   /** The kind of site; `async` when absent. */
   readonly site?: string;
 }
 
 const patch = (file: string, from: string, to = ''): Patch => ({ file: `src/${file}`, from, to });
+
+/** Every episode begins with this fault. */
+const onlyFault = (name: string): Patch => ({
+  file: 'sim/simulation.ts',
+  from: ': random.pick(names)',
+  to: `: '${name}'`,
+});
 
 export const removedGuards: readonly RemovedGuard[] = [
   {
@@ -151,16 +158,10 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a standby deletes the entries that the table lacks',
-    patches: [
-      patch(
-        'role/outputs.ts',
-        "if (state.injection !== 'standby' || !state.hasQuorum) return false;",
-        'return false;',
-      ),
-    ],
+    patches: [patch('table/resync/standby-scan.ts', "action === 'delete' && !isOutdated", 'false')],
     found: /recovery/,
     site: 'sync-pair-reuse',
-    seed: 111,
+    seed: 4,
   },
   {
     guard: 'a touch does not hide a missing flow from a resync',
@@ -173,7 +174,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
     site: 'async-long-faults',
-    seed: 65,
+    seed: 336,
   },
   {
     guard: 'a resync that a snapshot interrupts proves nothing',
@@ -185,8 +186,14 @@ export const removedGuards: readonly RemovedGuard[] = [
       ),
       patch('table/inject/applier.ts', 'changes === this.#modeChanges', 'changes === this.#mode'),
     ],
+    // The dump has to outlast the snapshot and the active node's next heartbeat.
+    conditions: [
+      onlyFault('cut-member-link'),
+      { file: 'sim/site-plan.ts', from: '[3, 3, 30, 300, 1_500]', to: '[4_000]' },
+      { file: 'sim/site-plan.ts', from: '[4, 4_096]', to: '[4]' },
+    ],
     found: /readiness/,
-    seed: 613,
+    seed: 50,
   },
   {
     guard: 'a former MASTER proves its readiness again',
@@ -201,9 +208,9 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a second MASTER does not become ready',
     patches: [
       patch('role/not-ready.ts', "state.injection === 'addOnly' && active !== null", 'false'),
-      // Even with this fault, fewer than one seed in a hundred needs the guard.
-      { file: 'sim/simulation.ts', from: ': random.pick(names)', to: ": 'split-vrrp'" },
     ],
+    // Even with this fault, fewer than one seed in a hundred needs the guard.
+    conditions: [onlyFault('split-vrrp')],
     found: /readiness/,
     site: 'async-mixed',
     seed: 23,
@@ -212,7 +219,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a standby creates new flows before they are committed',
     patches: [patch('path/peer-records.ts', '!options.applier.writesKernel ||', 'true ||')],
     found: /survival|the table lacks/,
-    seed: 28,
+    seed: 10,
   },
   {
     guard: 'a standby reports the flows that it forwards',
@@ -239,14 +246,14 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /delivery|forwarding/,
     site: 'routed',
-    seed: 2,
+    seed: 24,
   },
   {
     guard: 'a commit changes only its own generation',
     patches: [patch('path/commits.ts', 'else if (!known.isLogged) continue;')],
     found: /opening|forwarding|survival|recovery|no return/,
     site: 'hasty',
-    seed: 6,
+    seed: 9,
   },
   {
     guard: 'a held reply waits for the kernels or the commit',
@@ -260,14 +267,14 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('path/rounds.ts', 'await readEvents(ports.kernel, ports.clock);')],
     found: /survival|sync|no return/,
     site: 'sync',
-    seed: 10,
+    seed: 18,
   },
   {
     guard: 'a successor keeps the connections that it has in SYN_RECV',
     patches: [patch('path/hold.ts', 'if (mayBeEstablished)', 'if (false)')],
     found: /survival/,
     site: 'sync',
-    seed: 51,
+    seed: 11,
   },
   {
     guard: 'a firewall whose keepalived cannot take the VIPs is no standby',
@@ -291,7 +298,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('operator/health/facts/own-plans.ts', 'if (this.#isStopping)', 'if (false)')],
     found: /planned work|safe verdict/,
     site: 'verdict',
-    seed: 11,
+    seed: 2,
   },
   {
     guard: 'a drain is a planned change',
@@ -304,7 +311,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /planned work/,
     site: 'verdict',
-    seed: 4,
+    seed: 3,
   },
   {
     guard: 'a plan explains only the problems that it expects',
@@ -313,7 +320,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /lasting fault/,
     site: 'verdict',
-    seed: 23,
+    seed: 12,
   },
   {
     guard: 'a member reports the problems of its host',
