@@ -77,12 +77,15 @@ async function expectHarmlessFlood({ cluster, hosts }, client) {
       readFileSync(join(cluster.directory, it, 'bird.log'), 'utf8'),
     );
   const before = sessions();
-  const [perSecond, lost] = await Promise.all([
-    trafficOf(hosts.b)('flood', ipv4, '10.1.0.9', 52_000, 520_000),
+  // One slow core cannot send and forward the whole flood.
+  const halfFlood = () => trafficOf(hosts.b)('flood', ipv4, '10.1.0.9', 26_000, 260_000);
+  const [lost, firstRate, secondRate] = await Promise.all([
     client('query', servers, 50, 500),
+    halfFlood(),
+    halfFlood(),
   ]);
   expect([lost, sessions()]).toEqual([0, before]);
-  expect(perSecond).toBeGreaterThanOrEqual(50_000);
+  expect(firstRate + secondRate).toBeGreaterThanOrEqual(50_000);
 }
 
 it.each([
