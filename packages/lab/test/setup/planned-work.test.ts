@@ -4,6 +4,7 @@ import { parseDocument } from 'yaml';
 import { plan } from '../../src/index.ts';
 import { readUnixHttp } from '../../src/raftwall-daemon.ts';
 import { errorsIn, statusesDuring } from '../support/health-poll.ts';
+import { activeNodeLeads } from '../support/leadership.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import {
   KEEPALIVED,
@@ -63,6 +64,7 @@ it.each([2, 3])('V5 planned work on %i firewalls raises no error', (firewalls) =
         expect
           .soft((await fw1.raftwall('status')).match(/^planned.*/gm))
           .toEqual([expect.stringContaining(`${it.id} is drained`)]);
+        await activeNodeLeads(() => fw1.status());
         expect((await healthOf(fw1)).sessionsSafe).toBe(firewalls > 2);
         await it.raftwall('undrain');
       });

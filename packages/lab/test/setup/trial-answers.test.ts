@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { plan } from '../../src/index.ts';
+import { activeNodeLeads } from '../support/leadership.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import {
   KEEPALIVED,
@@ -30,6 +31,7 @@ it('V7 in a trial, the report, verify and explain give one answer, and no early 
       it.write(KEEPALIVED, keepalivedOfPair(it.path(SCRIPT), `priority ${isMaster ? 150 : 100}`)),
     );
     await startTrial(master, backup);
+    await activeNodeLeads(() => master.status());
     for (const machine of [master, backup]) {
       const { report, verify, explain } = await answersOf(machine);
       expect.soft(report).toMatch(new RegExp(`^${SHARE}`));

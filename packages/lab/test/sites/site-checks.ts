@@ -10,6 +10,7 @@ import {
   seedFlows,
   waitFor,
 } from '../../src/index.ts';
+import { activeNodeLeads } from '../support/leadership.ts';
 import { ProtocolFlows } from '../support/protocol-flows.ts';
 import { loadRules, type SiteState } from './described-cluster.ts';
 import { ARRIVAL_PORTS, SERVER_PORT, type Session, sessionsOf } from './description.ts';
@@ -101,6 +102,7 @@ export class SiteChecks {
     );
     // The rules have just been replaced, one firewall at a time. `doctor` has them compared at once, so it runs first.
     const doctor = await json(active, 'doctor', '--config', files[0]!, '--keepalived', files[1]!);
+    await activeNodeLeads(() => active.raftwall.status());
     const [verify, explain] = await Promise.all([
       json(active, 'verify'),
       json(active, 'explain', '--src', this.#sessions[0]!.source, '--limit', '250'),
@@ -116,7 +118,6 @@ export class SiteChecks {
     if (lost.length === 0) expect(checks, JSON.stringify(troubles)).toEqual(doctorFinds);
     else expect(checks).toContain('coverage.flows');
     if (lost.length + doctorFinds.length === 0) {
-      // Leadership follows the VIPs, and there is no leader for some milliseconds then.
       await expect
         .poll(async () => (await active.raftwall.status()).health, { timeout: 500 })
         .toMatchObject({ problems: [], sessionsSafe: true });
