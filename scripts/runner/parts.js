@@ -91,7 +91,11 @@ export const longParts = {
   ],
   sites: [
     { name: 'sites' },
-    { name: 'steering', tools: ['routing-daemons', 'real-clients'], alone: ['faults', 'traffic'] },
+    {
+      name: 'steering',
+      tools: ['routing-daemons', 'real-clients'],
+      alone: ['faults', 'traffic', 'interfaces'],
+    },
     { name: 'routed', tools: ['routing-daemons'], alone: ['ecmp'] },
     { name: 'parity' },
     { name: 'front-ends', tools: ['front-ends'], platform: fromDebian13('suricata') },
