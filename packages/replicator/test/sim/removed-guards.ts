@@ -202,7 +202,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
     site: 'async-pair-reuse',
-    seed: 9,
+    seed: 246,
   },
   {
     guard: 'a second MASTER does not become ready',
@@ -281,7 +281,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('operator/health/facts/traffic.ts', 'rowOf(it).blocksTakeover', 'false')],
     found: /safe verdict/,
     site: 'verdict',
-    seed: 337,
+    seed: 129,
   },
   {
     guard: 'a safe verdict needs a proof',
@@ -291,7 +291,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /safe verdict/,
     site: 'verdict',
-    seed: 268,
+    seed: 99,
   },
   {
     guard: 'a daemon reports its stop',
@@ -327,6 +327,6 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('operator/health/report.ts', 'kindOf(code)?.isShared', 'false')],
     found: /lasting fault/,
     site: 'verdict',
-    seed: 282,
+    seed: 49,
   },
 ];
