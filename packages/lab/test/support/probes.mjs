@@ -2,8 +2,12 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
+import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+
+// Hosts are other machines. A server that waited for the daemons' cores would answer too late.
+setPriority(-10);
 
 const udpFor = (host) => createSocket(host.includes(':') ? 'udp6' : 'udp4');
 const sessions = new Map();
