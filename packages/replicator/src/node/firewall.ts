@@ -174,6 +174,8 @@ export class Firewall {
     await this.link.start(new EventDispatch({ ...this.context, ...this.proof, groups, asymmetry }));
     this.restore?.start();
     for (const group of this.groups) group.start();
+    // The loser of a close VRRP election may have the VIPs only between two polls.
+    for (const { activity } of groups) activity.onChange(() => this.meter.check());
     this.#steering?.start();
     consensus.onChange(this.context.sleep.wake);
     consensus.onDirect?.((message) => this.#onDirect(message));

@@ -194,3 +194,17 @@ describe('the views', () => {
     expect(await answer(fw1.admin.verify(false))).toMatchObject({ equal: true });
   });
 });
+
+it('a standby that was MASTER for a moment in a close election does not carry traffic', async () => {
+  const { clock, fw1, fw2, fw3, forward } = await site();
+  fw1.node.setVrrp('STOP');
+  await clock.advance(700);
+  fw3.node.setVrrp('MASTER');
+  // A busy daemon reads both notifications at once.
+  fw2.node.setVrrp('MASTER');
+  fw2.node.setVrrp('BACKUP');
+  fw2.node.kernel.forwarded += 5;
+  await forward(6, fw3);
+  expect(fw3.health.carriers).toEqual(['fw3']);
+  expect(fw3.admin.failovers().at(-1).outageMs).toBeGreaterThan(0);
+});
