@@ -8,13 +8,15 @@ interface RemovedGuard extends Pick<Defect, 'patches' | 'conditions' | 'found' |
 }
 
 const patch = (file: string, from: string, to = ''): Patch => ({ file: `src/${file}`, from, to });
+const condition = (file: string, from: string, to: string): Patch => ({
+  file: `sim/${file}`,
+  from,
+  to,
+});
 
 /** Every episode begins with this fault. */
-const onlyFault = (name: string): Patch => ({
-  file: 'sim/simulation.ts',
-  from: ': random.pick(names)',
-  to: `: '${name}'`,
-});
+const onlyFault = (name: string): Patch =>
+  condition('simulation.ts', ': random.pick(names)', `: '${name}'`);
 
 export const removedGuards: readonly RemovedGuard[] = [
   {
@@ -189,8 +191,8 @@ export const removedGuards: readonly RemovedGuard[] = [
     // The dump has to outlast the snapshot and the active node's next heartbeat.
     conditions: [
       onlyFault('cut-member-link'),
-      { file: 'sim/site-plan.ts', from: '[3, 3, 30, 300, 1_500]', to: '[4_000]' },
-      { file: 'sim/site-plan.ts', from: '[4, 4_096]', to: '[4]' },
+      condition('site-plan.ts', '[3, 3, 30, 300, 1_500]', '[4_000]'),
+      condition('site-plan.ts', '[4, 4_096]', '[4]'),
     ],
     found: /readiness/,
     seed: 50,
@@ -209,8 +211,13 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [
       patch('role/not-ready.ts', "state.injection === 'addOnly' && active !== null", 'false'),
     ],
-    // Even with this fault, fewer than one seed in a hundred needs the guard.
-    conditions: [onlyFault('split-vrrp')],
+    // A daemon has to restart within a split brain.
+    conditions: [
+      onlyFault('split-vrrp'),
+      condition('simulation.ts', 'second = random.pick(names)', "second = 'killed-daemon'"),
+      condition('simulation.ts', 'isPair = random.chance(0.25)', 'isPair = true'),
+      condition('simulation.ts', ': shortMs', ": name === 'split-vrrp' ? 11_000 : 3_000"),
+    ],
     found: /readiness/,
     site: 'async-mixed',
     seed: 23,
