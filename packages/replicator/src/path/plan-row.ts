@@ -107,9 +107,19 @@ function keepSameKey(row: Wanted, entry: FlowFields, role: Role): Decision | nul
     return masterKeeps(row, entry, row, role) ? refuse(Verdict.originalInUse) : null;
   }
   if (!hasSameNat) return row.isRecent ? refuse(Verdict.later) : null;
+  if (hasClosedOnOwner(row, entry, role)) return report;
   // An update could not reset the windows and flags of an earlier connection.
   if (isClosingTcp(entry) && !isClosingTcp(flow)) return null;
   return (forwards ? reportPackets(row, entry, role) : null) ?? follow(flow, entry, role);
+}
+
+/**
+ * Whether the log has missed a close on this steering owner, as after an overload. The row's connection began in this kernel, and its
+ * packets still come here. So the closed entry is not that of an earlier connection.
+ */
+function hasClosedOnOwner(row: Wanted, entry: FlowFields, { isSteered }: Role): boolean {
+  const isOwner = isSteered && (row.notes & RowNote.ownedElsewhere) === 0;
+  return isOwner && row.isOwn && isClosedTcp(entry) && !isClosingTcp(row.flow);
 }
 
 /** Whether a MASTER's entry is the open copy of a connection that closed before the VIPs came. No packet would ever close it. */

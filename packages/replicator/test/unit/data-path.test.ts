@@ -76,6 +76,24 @@ it('a MASTER refuses a connection that it has seen close, also after its record 
   expect(fw1.kernel.has(flowOf())).toBe(true);
 });
 
+it('a steering owner keeps a connection closed, and reports the close again, when the active node has missed it', async () => {
+  const { clock, fw1, fw2 } = await pair();
+  const groups = [{ ...fw2.settings.groups[0], forwards: true }];
+  const settings = { ...fw2.settings, isSteered: true, groups };
+  for (const { kernel } of [fw1, fw2]) kernel.unobserved(flowOf());
+  fw2.path.onMessage({ kind: 'settings', settings: { ...settings, peers: [] } });
+  fw2.kernel.changed(flowOf({ state: 7 }));
+  await clock.advance(11_000);
+  fw2.path.onMessage({ kind: 'settings', settings });
+  const generations = new GenerationClock(clock);
+  generations.memberNumber = settings.number;
+  const rows = new RecordWriter();
+  rows.add(flowOf(), Reason.missing, generations.next());
+  fw2.path.onMessage({ kind: 'write', id: 2, records: rows.take(), outageSeconds: null });
+  await clock.advance(500);
+  expect([fw1, fw2].map(({ kernel }) => kernel.get(flowOf()).tcpState)).toEqual([7, 7]);
+});
+
 it('events for a node that hangs are limited, and their loss is an overrun', async () => {
   const { clock, fw1, fw2 } = await pair();
   const overruns = () =>

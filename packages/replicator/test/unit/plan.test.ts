@@ -29,6 +29,7 @@ const standby = {
 };
 const [master, active] = [{ mode: 'addOnly', wasMaster: true }, { mode: 'active' }];
 const [forwards, lost] = [{ forwards: true }, { events: 'lost' }];
+const steered = { ...forwards, isSteered: true };
 
 /** One object has the wanted flow, the entries and the role. As in the writer, a create fails if an entry is in its way. */
 function decide(reason: string, facts) {
@@ -117,8 +118,14 @@ const cases = {
       'replace',
       { same: next },
       { same: closed },
+      { ...steered, same: closed },
+      { ...steered, isOwn: true, notes: RowNote.ownedElsewhere, same: closed },
       { ...master, same: next },
       { ...master, ...recent, flow: udp(99), same: udp(30, { natPort: 5_001, ...syn }) },
+    ],
+    'it began on this steering owner, and its entry is closed': [
+      'report',
+      { ...steered, isOwn: true, same: closed },
     ],
     'a handshake of the last second has one of its tuples': [
       'retry',
