@@ -29,7 +29,7 @@ const bootFiles = { projects: ['boot'], tools: ['routing-daemons'], hasPriority:
 const testCase = { projects: ['cluster'], only: ['test-case'] };
 
 /** Variations of subjects that faster files test too. */
-const longUnitFiles = ['role-scenarios', 'lost-address', 'outsiders', 'redial'];
+const longUnitFiles = ['role-scenarios', 'lost-address', 'outsiders', 'redial', 'site-scripts'];
 
 /** @type {Suite[]} */
 const gateSuites = [

@@ -71,7 +71,9 @@ describe.each(checked)('data written by release $version', (release) => {
     });
   });
 
-  it('a backup: every member that restores it has the whole state, in a new epoch', async () => {
+  it('a backup: every member that restores it has the whole state, in a new epoch', {
+    tags: ['long'],
+  }, async () => {
     await withData('stopped', async (cluster, expected) => {
       for (const { raftwall, dataDirectory } of cluster.firewalls) {
         rmSync(dataDirectory, { recursive: true });

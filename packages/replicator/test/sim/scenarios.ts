@@ -29,10 +29,16 @@ const verdictCases = [
   'witness',
 ];
 
+/** To meet each of them takes over a hundred seeds, which is too many for the gate. */
+const asyncCases = [
+  ...Object.keys({ ...matrixFaults, ...otherFaults, ...rankFaults, ...operations }),
+  'returned: missed close',
+];
+
 /** By kind of site: what has to occur in its seeds. */
 const scenarios: Readonly<Record<string, readonly string[]>> = {
   async: [
-    ...Object.keys({ ...matrixFaults, ...otherFaults, ...rankFaults, ...operations }),
+    ...(testSize === 'gate' ? [] : asyncCases),
     'mode follow',
     'mode lead',
     'mode strict',
@@ -41,7 +47,6 @@ const scenarios: Readonly<Record<string, readonly string[]>> = {
     'overlapping faults',
     'snapshot installed',
     'preemption',
-    'returned: missed close',
   ],
   'async-pair': ['pair', 'declared gone', 'changed link', 'fast adverts', 'overlapping faults'],
   'async-reuse': ['reused tuples'],

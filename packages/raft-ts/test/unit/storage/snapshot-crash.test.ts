@@ -114,7 +114,9 @@ describe('T5: a crash between any two steps on the disk', () => {
     }
   });
 
-  it('what was received and synced before a power cut is not sent again', async () => {
+  it('what was received and synced before a power cut is not sent again', {
+    tags: ['long'],
+  }, async () => {
     const disk = new CrashDisk(() => 0);
     const content = contentOf(20_000_000, 6);
     const store = storeOn(disk);

@@ -101,7 +101,9 @@ describe.each(states)('the log of a member that was $state', ({ isClosed, compac
     seen[outcome.tornLog ? 'torn' : 'whole'] += 1;
   }
 
-  it('B20 L1 L2: one flipped bit in any header byte and in hundreds of places elsewhere', async () => {
+  it('B20 L1 L2: one flipped bit in any header byte and in hundreds of places elsewhere', {
+    tags: ['long'],
+  }, async () => {
     const images = disk.images();
     for (const name of names) {
       const image = images.get(name)!;
