@@ -101,9 +101,7 @@ describe.each(states)('the log of a member that was $state', ({ isClosed, compac
     seen[outcome.tornLog ? 'torn' : 'whole'] += 1;
   }
 
-  it('B20 L1 L2: one flipped bit in any header byte and in hundreds of places elsewhere', {
-    tags: ['long'],
-  }, async () => {
+  it('B20 L1 L2: one flipped bit in any header byte and in hundreds of places elsewhere', async () => {
     const images = disk.images();
     for (const name of names) {
       const image = images.get(name)!;
