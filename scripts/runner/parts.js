@@ -23,8 +23,6 @@ const routingFiles = {
   projects: ['routed'],
   only: ['routing-daemons'],
   tools: ['routing-daemons'],
-  // BFD and the route signals have time bounds.
-  alone: ['routing-daemons'],
 };
 /** @type {Omit<Suite, 'name'>} */
 const bootFiles = { projects: ['boot'], tools: ['routing-daemons'], hasPriority: true };
@@ -98,7 +96,7 @@ export const longParts = {
       tools: ['routing-daemons', 'real-clients'],
       alone: ['faults', 'traffic', 'interfaces'],
     },
-    { name: 'routed', tools: ['routing-daemons'], alone: ['ecmp', 'routing-daemons'] },
+    { name: 'routed', tools: ['routing-daemons'], alone: ['ecmp'] },
     { name: 'parity' },
     { name: 'front-ends', tools: ['front-ends'], platform: fromDebian13('suricata') },
     { name: 'shared', tools: ['site-tools'], alone: ['settings'] },
