@@ -59,7 +59,10 @@ export async function nextHops(router: Namespace, prefix: string): Promise<numbe
   return [...hops].map(([, index]) => Number(index)).sort();
 }
 
-/** Nothing in it knows of raftwall. A session returns at once, so that a test need not wait for it. */
+/**
+ * Nothing in it knows of raftwall. A session returns at once, so that a test need not wait for it.
+ * The scan time is the one that the manual asks of a router with BIRD 3.1.
+ */
 function routerConfig(
   { link, as, loopback, prefixes }: Side,
   firewalls: readonly number[],
@@ -70,8 +73,8 @@ function routerConfig(
 log stderr all;
 protocol device {}
 protocol bfd { interface "*" { interval 300 ms; multiplier 3; }; }
-protocol kernel { merge paths; ipv4 { export where source = RTS_BGP; }; }
-protocol kernel { merge paths; ipv6 { export where source = RTS_BGP; }; }
+protocol kernel { merge paths; scan time 1; ipv4 { export where source = RTS_BGP; }; }
+protocol kernel { merge paths; scan time 1; ipv6 { export where source = RTS_BGP; }; }
 protocol static { ipv4; route ${prefixes[0]} unreachable; route ${loopback}/32 unreachable; }
 protocol static { ipv6; route ${prefixes[1]} unreachable; }
 template bgp firewall { local as ${as}; bfd; debug { states }; connect delay time 1; error wait time 1, 1; ${channels} }

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { Firewall, RoutedSite } from '../../src/index.ts';
 import { clientOf } from '../support/admin-client.ts';
@@ -85,6 +86,19 @@ it.each(['bird-ecmp', 'frr-ecmp'] as const)(
       expect(tuplesOf(await expectAgreement(site, 2 * first.length))).toEqual(carried);
     }),
 );
+
+it('H10 bird-ecmp: routes leave a firewall and return to it after BIRD has scanned the kernel', () =>
+  withSite({ firewalls: 3, snat: true, config: 'bird-ecmp' }, async (site) => {
+    const defaultScanTimeMs = 60_000;
+    const all = site.cluster.firewalls;
+    const [fw1, fw2, fw3] = all as Three;
+    await sleep(defaultScanTimeMs);
+    await site.waitRoutes(all);
+    const sessions = await Sessions.open(site, counts);
+
+    await withSilentLink(fw3, () => expectRoutes(site, sessions, [fw1, fw2]));
+    await expectRoutes(site, sessions, all);
+  }));
 
 it.each([
   { config: 'bird-standby', vrrp: false },
