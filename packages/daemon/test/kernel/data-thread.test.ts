@@ -6,7 +6,7 @@ import {
   ConntrackEntry,
   NetlinkError,
 } from '@raftwall/netlink';
-import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { ThreadKernel } from '../../src/data-thread/thread-kernel.ts';
 import { HostKernel } from '../../src/kernel/host-kernel.ts';
 import { kernelIn, startThread } from '../support/test-thread.ts';
@@ -65,6 +65,9 @@ async function turns(): Promise<void> {
 
 it('reads the first event at once, and later ones after a pause unless it is hurried', async () => {
   const { kernel, kinds } = await listen({ ...kernelIn(namespace), pace: { paceMsMax: 100 } });
+  // On a slow machine, the pause would end by itself between two steps.
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
   for (let round = 0; round < 2; round++) {
     create(1);
     await turns();
