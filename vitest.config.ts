@@ -38,7 +38,7 @@ const CORE = [
 const IN_MEMORY = ['packages/replicator/test/unit/**/*.test.ts'];
 /** These replace modules or inspect their process, so each needs its own. */
 const ISOLATED = [
-  'packages/daemon/test/unit/netlink-kernel.test.ts',
+  'packages/daemon/test/unit/{large-ruleset,netlink-kernel}.test.ts',
   'packages/flow-table/test/unit/flow-record.test.ts',
   'packages/raft-ts/test/unit/storage/{storage-failure,synced-writes}.test.ts',
   'packages/raft-ts/test/unit/transport/transport-{codec,decoders}.test.ts',
