@@ -13,6 +13,7 @@ mount -t proc proc /guest/proc
 mount -t sysfs sysfs /guest/sys
 mount -t devtmpfs devtmpfs /guest/dev
 mount -t tmpfs tmpfs /guest/run
+mkdir -m 1777 /guest/dev/shm
 ln -s /proc/self/fd /guest/dev/fd
 ln -s fd/0 /guest/dev/stdin
 # Without a syslog daemon, keepalived would write its log to the console.
