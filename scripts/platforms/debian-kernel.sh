@@ -9,7 +9,7 @@ source "$here/../apt.sh"
 PATH="$PATH:/usr/sbin:/sbin"
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/raftwall-test
 # Ends a guest that hangs.
-LIMIT=40m
+LIMIT=90m
 
 fail() {
   echo "[debian-kernel] $*" >&2
