@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# debian-kernel.sh COMMAND...: runs a command on Debian 12's own kernel (Linux 6.1) under qemu, and exits with its status.
+# debian-kernel.sh [--own-clock] COMMAND...: runs a command on Debian 12's own kernel (Linux 6.1) under qemu, and exits with its status.
 # The guest has no network. It sees this machine's files, and its changes are discarded.
 # The CPU is emulated, so this also works on machines without KVM.
+# With --own-clock, the guest has one CPU, and its clock advances by a nanosecond for each instruction. A slow machine then
+# makes the command take longer, but no timer in the guest expires because of it.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 # shellcheck source=../apt.sh
@@ -60,7 +62,12 @@ make_job() {
   printf '\necho $? >%q\n' "$work/guest-status"
 }
 
-(($# > 0)) || fail 'Usage: debian-kernel.sh COMMAND...'
+processors=(-accel 'tcg,thread=multi,tb-size=1024' -smp 2)
+if [[ ${1:-} == --own-clock ]]; then
+  processors=(-accel 'tcg,tb-size=1024' -smp 1 -icount shift=0)
+  shift
+fi
+(($# > 0)) || fail 'Usage: debian-kernel.sh [--own-clock] COMMAND...'
 [[ $(uname -m) == x86_64 ]] || fail "This machine is $(uname -m). The guest needs its programs for x86_64."
 install_packages qemu-system-x86_64=qemu-system-x86 depmod=kmod
 # An old package list may name a kernel that the archive no longer has.
@@ -78,7 +85,7 @@ unpack busybox-static "$CACHE/busybox"
 make_initramfs
 make_job "$@" >"$work/job.sh"
 
-timeout --foreground "$LIMIT" qemu-system-x86_64 -accel tcg,thread=multi,tb-size=1024 -cpu Nehalem -smp 2 -m 3G \
+timeout --foreground "$LIMIT" qemu-system-x86_64 "${processors[@]}" -cpu Nehalem -m 3G \
   -nodefaults -nic none -display none -serial stdio -no-reboot \
   -kernel "$kernel/boot/vmlinuz-$release" -initrd "$work/initramfs.cpio" \
   -append "console=ttyS0 loglevel=3 panic=-1 mitigations=off JOB=$work/job.sh" \

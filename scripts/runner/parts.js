@@ -143,7 +143,7 @@ export const longParts = {
       only: ['packages/netlink', 'packages/keepalived', 'packages/cli'],
     },
     { name: 'debian-daemon', projects: kernelProjects, only: ['packages/daemon'] },
-    { name: 'interfaces' },
+    { name: 'interfaces', platform: [...onOldKernel, '--own-clock'] },
     { name: 'debian-sets', projects: ['shared'], only: ['sets'], tools: ['site-tools'] },
     { name: 'flowtable' },
     {
