@@ -15,6 +15,7 @@ const healthy = {
   isWorking: true,
   script: current,
   stepMs: 500,
+  awaitsAnnouncement: true,
 };
 
 /** A real file and real inotify. @returns a function that polls while keepalived behaves in one way */
@@ -36,7 +37,8 @@ function observed(isRefused = false) {
     isRefused: async () => isRefused,
   });
   return async (polls: number, changes: Partial<typeof healthy> = {}) => {
-    const { reads, opens, forks, isWorking, script, stepMs } = { ...healthy, ...changes };
+    const behavior = { ...healthy, ...changes };
+    const { reads, opens, forks, isWorking, script, stepMs, awaitsAnnouncement } = behavior;
     for (let i = 0; i < polls; i += 1) {
       file.set(nowMs < 2_000 ? 0 : 1);
       if (reads) readFileSync(path);
@@ -44,7 +46,7 @@ function observed(isRefused = false) {
       if (forks) activity += 1;
       nowMs += stepMs;
       effects.poll(isWorking, script, nowMs);
-      await announce.mock.results.at(-1)?.value;
+      if (awaitsAnnouncement) await announce.mock.results.at(-1)?.value;
     }
     return [effects.ignoresFile, effects.idleScript];
   };
@@ -75,6 +77,22 @@ it('a paused machine raises no alarm, and one read by an operator clears none', 
   await run(10, silent);
   expect(await run(1)).toEqual([true, 'alive']);
 });
+
+it.each([
+  ['reads the file', true],
+  ['does not read the file', false],
+])(
+  'a daemon that polls before its announcement ends judges a keepalived that %s',
+  async (_, reads) => {
+    const run = observed();
+    await run(5);
+    for (let round = 0; round < 10; round += 1) {
+      await run(1, { reads: false, stepMs: 1_000, awaitsAnnouncement: false });
+      await run(1, { reads, stepMs: 1_000 });
+    }
+    expect(await run(0)).toEqual([!reads, null]);
+  },
+);
 
 it.each([
   [false, null],

@@ -66,8 +66,10 @@ export class KeepalivedEffects {
       return;
     }
     const elapsedMs = Math.min(nowMs - last.atMs, stepMsMax);
-    if (seen !== null && this.#announcement === 'done') {
-      this.#reads.note(seen.reads > file.reads - last.ownReads, elapsedMs, stepMsMax);
+    if (seen !== null) {
+      const isRead = seen.reads > file.reads - last.ownReads;
+      // On a busy machine, keepalived reads the file before this process learns that its announcement is done.
+      if (isRead || this.#announcement === 'done') this.#reads.note(isRead, elapsedMs, stepMsMax);
     }
     const isOpened = seen && seen.bareOpens > 0;
     this.#follow(script, isOpened === true);
