@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { Cluster } from '../../src/index.ts';
 
-export const isGreen = ({ health }) => /essions would survive a failure now/.test(health.summary);
+export const isGreen = ({ health }) => health.sessionsSafe;
 
 export async function waitGreen(cluster: Cluster) {
   const doubts = async () => {
