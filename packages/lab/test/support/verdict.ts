@@ -1,12 +1,13 @@
-import { expect } from 'vitest';
-import type { Cluster } from '../../src/index.ts';
+import { type Cluster, waitFor } from '../../src/index.ts';
 
 export const isGreen = ({ health }) => health.sessionsSafe;
 
+/** Concurrent tests use it too, and the global `expect.poll` fails in one of them when another has ended. */
 export async function waitGreen(cluster: Cluster) {
-  const doubts = async () => {
+  const assertGreen = async () => {
     const all = await Promise.all(cluster.powered.map(({ raftwall }) => raftwall.status()));
-    return all.filter((it) => !isGreen(it)).map(({ health }) => health);
+    const doubts = all.filter((it) => !isGreen(it)).map(({ node, health }) => ({ node, health }));
+    if (doubts.length > 0) throw new Error(JSON.stringify(doubts));
   };
-  await expect.poll(doubts, { interval: 200 }).toEqual([]);
+  await waitFor('every verdict is green', assertGreen, { timeoutMs: 30_000, intervalMs: 200 });
 }

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
-import { breakInside, faults, firewallAddresses, plan } from '../../src/index.ts';
+import { breakInside, faults, firewallAddresses, plan, waitFor } from '../../src/index.ts';
 
 const STOP_THREAD = fileURLToPath(new URL('../support/stop-thread.mjs', import.meta.url));
 const shell =
@@ -17,14 +17,12 @@ const inside =
 async function stopThread({ victim, pick }, isWanted) {
   const { pid } = victim.raftwall;
   const waitsIn = (id) => readFileSync(`/proc/${pid}/task/${id}/wchan`, 'utf8');
-  let threads = [];
-  const find = () => {
-    threads = readdirSync(`/proc/${pid}/task`).filter(
+  const threads = await waitFor('the daemon has such a thread', () => {
+    const found = readdirSync(`/proc/${pid}/task`).filter(
       (id) => Number(id) !== pid && isWanted(waitsIn(id)),
     );
-    return threads;
-  };
-  await expect.poll(find).not.toEqual([]);
+    return found.length > 0 ? found : null;
+  });
   const child = victim.namespace.spawn(process.execPath, [STOP_THREAD, pick(threads)]);
   const [answer] = await Promise.race([once(child.stdout, 'data'), once(child.stderr, 'data')]);
   expect(String(answer)).toBe('stopped\n');

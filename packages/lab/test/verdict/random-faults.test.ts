@@ -49,7 +49,7 @@ async function run(cluster: Cluster, seed: number, { name, place, inject }) {
   console.log(
     `seed ${seed}: ${name} on ${place}: ${green ? 'green' : 'not green'} [${[...codes]}], lost ${lost.length} of ${established}`,
   );
-  if (green) expect(lost).toEqual([]);
+  if (green) expect(lost, green.health.summary).toEqual([]);
 }
 
 for (let seed = firstSeed; seed < firstSeed + runs; seed += 1) {
