@@ -15,7 +15,7 @@ DEMO=(
 )
 TESTS=(
   conntrackd=conntrackd ipset=ipset openssl=openssl perl=perl promtool=prometheus faketime=faketime
-  chromium=chromium prlimit=util-linux mkfs.ext4=e2fsprogs tc=iproute2 tcpdump=tcpdump
+  chromium=chromium prlimit=util-linux mkfs.ext4=e2fsprogs tc=iproute2 tcpdump=tcpdump ping=iputils-ping
   systemd-analyze=systemd strace=strace lintian=lintian groff=groff-base mmdebstrap=mmdebstrap shellcheck=shellcheck
   dpkg-deb=dpkg adduser=adduser rpmbuild=rpm rpmlint=rpmlint secilc=secilc systemd-nspawn=systemd-container
 )

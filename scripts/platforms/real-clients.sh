@@ -5,5 +5,5 @@ set -euo pipefail
 source "$(dirname "$0")/../apt.sh"
 PATH="$PATH:/usr/sbin:/sbin"
 
-install_packages curl=curl dnsmasq=dnsmasq-base vsftpd=vsftpd ping=iputils-ping traceroute=traceroute
+install_packages curl=curl dnsmasq=dnsmasq-base vsftpd=vsftpd traceroute=traceroute
 exec "$@"
