@@ -94,6 +94,12 @@ it.each([
   },
 );
 
+it('keepalived is not blamed while an announcement hangs', async () => {
+  const run = observed();
+  await run(5);
+  expect(await run(14, { reads: false, awaitsAnnouncement: false })).toEqual([false, null]);
+});
+
 it.each([
   [false, null],
   [true, 'alive'],
