@@ -17,12 +17,13 @@ const inside =
 async function stopThread({ victim, pick }, isWanted) {
   const { pid } = victim.raftwall;
   const waitsIn = (id) => readFileSync(`/proc/${pid}/task/${id}/wchan`, 'utf8');
-  const threads = await waitFor('the daemon has such a thread', () => {
+  const find = () => {
     const found = readdirSync(`/proc/${pid}/task`).filter(
       (id) => Number(id) !== pid && isWanted(waitsIn(id)),
     );
     return found.length > 0 ? found : null;
-  });
+  };
+  const threads = await waitFor('the daemon has such a thread', find, { timeoutMs: 30_000 });
   const child = victim.namespace.spawn(process.execPath, [STOP_THREAD, pick(threads)]);
   const [answer] = await Promise.race([once(child.stdout, 'data'), once(child.stderr, 'data')]);
   expect(String(answer)).toBe('stopped\n');
