@@ -157,6 +157,22 @@ describe('explain', () => {
     ]);
   });
 
+  it.each([
+    ['TIME_WAIT', 7, { reason: 'closed', remedy: expect.stringMatching(/^None is needed/) }],
+    ['CLOSE', 8, { reason: 'closed', remedy: expect.stringMatching(/^None is needed/) }],
+    // Data still passes in one direction.
+    ['CLOSE_WAIT', 5, { reason: 'not-on-standby' }],
+  ])('a standby lacks a connection in %s', async (name, state, expected) => {
+    const cluster = await mixedCluster();
+    const flow = flowOf({ sport: 20, state });
+    cluster.node('fw1').kernel.born(flow);
+    await cluster.clock.advance(100);
+    cluster.node('fw3').kernel.vanished(flow);
+    expect((await explain(cluster, { sport: 20 })).flows).toMatchObject([
+      { flow: { state: name }, survives: false, ...expected },
+    ]);
+  });
+
   it('lists flows that would be lost first, and names members that it could not ask', async () => {
     const cluster = await mixedCluster();
     cluster.node('fw3').connected = false;

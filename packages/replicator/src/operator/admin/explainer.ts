@@ -1,13 +1,15 @@
+import type { FlowFields } from '@raftwall/flow-table';
 import { pack, unpack } from 'msgpackr';
 import { RefusalError } from '../../errors.ts';
 import { packFlows, unpackFlows } from '../../flows/packed-flows.ts';
+import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import { isWitness } from '../../log/cluster-state.ts';
 import { CommandKind } from '../../log/command.ts';
 import { requireAgreed } from '../../log/feature-level.ts';
 import { Turns } from '../../tasks.ts';
 import { standbysOf } from '../checks/coverage-board.ts';
 import { ExplainTopic, findingsIn, type Matches } from '../checks/explain-answers.ts';
-import { survivalOf } from '../checks/flow-survival.ts';
+import { type FoundFlow, survivalOf } from '../checks/flow-survival.ts';
 import { Seen } from '../traffic/carried-flows.ts';
 import type { FlowQuery } from '../views/admin-port.ts';
 import type { Explanation, FlowPath } from '../views/coverage.ts';
@@ -77,7 +79,7 @@ export class Explainer {
     return {
       matched: count,
       flows: unpackFlows(flows).map((flow, at) =>
-        survivalOf({ ...alone, flow: viewFlow(flow, node), reason: reasons[at] ?? null }, health!),
+        survivalOf({ ...alone, ...factsOf(flow, node), reason: reasons[at] ?? null }, health!),
       ),
       unanswered: members
         .map(({ id }) => id)
@@ -118,7 +120,7 @@ export class Explainer {
       const seenBy = (id: string): number => has.get(id)![at]! >> 1;
       const standbys = standbysOf(active, status, state);
       const paths = new Map(findings.map(({ id, byFlow }) => [id, byFlow[at] ?? null]));
-      const found = { flow: viewFlow(flow, active), reason, members: holders, standbys, paths };
+      const found = { ...factsOf(flow, active), reason, members: holders, standbys, paths };
       const it = survivalOf(found, health!);
       const steered = this.#node.parts.firewall?.context?.steering()?.ownerOf(flow);
       return isRouted ? { ...it, ...steered, path: pathOf(holders, seenBy) } : it;
@@ -155,6 +157,10 @@ export class Explainer {
       return { ...matches, active };
     });
   }
+}
+
+function factsOf(entry: FlowFields, active: string): Pick<FoundFlow, 'flow' | 'isClosed'> {
+  return { flow: viewFlow(entry, active), isClosed: isClosedTcp(entry) };
 }
 
 /** A kernel remembers the packets of an earlier path too. These count only for a direction without recent ones. */

@@ -11,6 +11,8 @@ import type { FindingsOnPath } from './explain-answers.ts';
 /** What the firewalls have answered about one flow. */
 export interface FoundFlow {
   readonly flow: FlowView;
+  /** Such an entry expires in each kernel at its own time, and may never reach a standby. */
+  readonly isClosed: boolean;
   /** Why the active node does not replicate it. */
   readonly reason: LossReason | null;
   /** Those whose kernels have it. */
@@ -90,10 +92,12 @@ function untestedOf({ flow, paths }: FoundFlow): string[] {
     .sort();
 }
 
-function standbyReason({ members, standbys }: FoundFlow, health: Health): LossReason | null {
+function standbyReason(found: FoundFlow, health: Health): LossReason | null {
+  const { members, standbys, isClosed } = found;
   if (health.trial) return null;
   if (standbys.length === 0 || health.standbys.length === 0) return 'no-standby';
-  return standbys.every((id) => members.includes(id)) ? null : 'not-on-standby';
+  if (standbys.every((id) => members.includes(id))) return null;
+  return isClosed ? 'closed' : 'not-on-standby';
 }
 
 /** A risk counts before its alarm is raised, so there may be no problem to name. */

@@ -24,6 +24,7 @@ export type LossReason =
   | UncountedReason
   | 'no-standby'
   | 'not-on-standby'
+  | 'closed'
   | 'firewalls-differ'
   | 'path-failed'
   | 'at-risk';
@@ -116,6 +117,10 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'not-on-standby': () => ({
     cause: "A ready standby's kernel lacks the flow.",
     remedy: 'Try again if the flow is new. Otherwise run `raftwall verify --repair`.',
+  }),
+  closed: () => ({
+    cause: 'The connection has closed, and a standby has no entry for it.',
+    remedy: 'None is needed: the remaining entries expire by themselves.',
   }),
 };
 
