@@ -126,12 +126,10 @@ export class SiteChecks {
     const { classes, forwarded, replicated } = verify.coverage;
     expect([...new Set(classes.map(({ reason }) => reason))].sort()).toEqual(reasons);
     expect(forwarded - replicated).toBe(lost.length);
-    // A connection that never opened has left an entry without a reply.
-    const doomed = explain.flows.filter(
-      ({ survives, reason, flow }) =>
-        !survives && !(reason === 'unreplied' && ARRIVAL_PORTS.includes(flow.original.dport)),
+    const doomed = explain.flows.filter((it) => !it.survives && !isEndedArrival(it));
+    expect(doomed.map(({ reason }) => reason).sort(), JSON.stringify(doomed)).toEqual(
+      lost.map((it) => it.lost).sort(),
     );
-    expect(doomed.map(({ reason }) => reason).sort()).toEqual(lost.map((it) => it.lost).sort());
   }
 
   /** For the checks after the failovers, in which the lost sessions' entries are gone or stale. */
@@ -223,6 +221,11 @@ export class SiteChecks {
     keepalived.start(namespace);
     await this.settled();
   }
+}
+
+/** The entry of a new connection that never opened, or was reset. `expectArrivals` judges whether it may have been. */
+function isEndedArrival({ reason, flow }): boolean {
+  return ['unreplied', 'closed'].includes(reason) && ARRIVAL_PORTS.includes(flow.original.dport);
 }
 
 export async function boot(firewall: Firewall): Promise<void> {
