@@ -173,6 +173,15 @@ describe('explain', () => {
     ]);
   });
 
+  it('a closed connection that all standbys have follows the verdict', async () => {
+    const cluster = await mixedCluster();
+    const flow = flowOf({ sport: 20, state: 7 });
+    for (const id of ['fw1', 'fw2', 'fw3']) cluster.node(id).kernel.born(flow);
+    expect((await explain(cluster, { sport: 20 })).flows).toMatchObject([
+      { flow: { state: 'TIME_WAIT' }, members: ['fw1', 'fw2', 'fw3'], reason: 'at-risk' },
+    ]);
+  });
+
   it('lists flows that would be lost first, and names members that it could not ask', async () => {
     const cluster = await mixedCluster();
     cluster.node('fw3').connected = false;
