@@ -1,3 +1,4 @@
+import { setFlagsFromString } from 'node:v8';
 import { Worker } from 'node:worker_threads';
 import type { SimulatorOptions } from './simulator.ts';
 import { addTally, emptyTally, type SwarmTally } from './swarm-tally.ts';
@@ -37,7 +38,19 @@ export interface SwarmChunk {
 
 const progressMs = 10_000;
 
-/** Runs seeds on several worker threads until all are done, time is up, or `failuresMax` have failed. */
+/**
+ * Node.js 20 can abort the process if a thread ends while V8 optimizes its code in the background.
+ * So each thread optimizes its own code. A swarm has no spare core for that work anyway.
+ */
+function startThread(script: URL): Worker {
+  setFlagsFromString('--no-concurrent-recompilation');
+  return new Worker(script);
+}
+
+/**
+ * Runs seeds on several worker threads until all are done, time is up, or `failuresMax` have failed.
+ * It sets the V8 flag `--no-concurrent-recompilation`, which applies to all threads that the process starts afterwards.
+ */
 export class Swarm {
   readonly #options: SwarmOptions;
   readonly #dependencies: SwarmDependencies;
@@ -66,7 +79,7 @@ export class Swarm {
 
   async #work(): Promise<void> {
     const { idle, worker: script } = this.#dependencies;
-    const worker = idle?.pop() ?? new Worker(script);
+    const worker = idle?.pop() ?? startThread(script);
     try {
       for (let chunk = this.#take(); chunk !== null; chunk = this.#take()) {
         addTally(this.#tally, await this.#runOn(worker, chunk));
