@@ -17,6 +17,8 @@ import {
 import { Machine } from './machine.ts';
 
 const CONFIG = 'etc/raftwall/raftwall.yaml';
+/** The manual's rule for NAT in `async`. Without it, a new MASTER resets a connection whose reply arrives before its flow. */
+const rules = { extra: ['-A INPUT -m state --state INVALID -j DROP'] };
 const socketOf = (machine) => machine.path('run/raftwall/raftwall.sock');
 const healthOf = async (machine) =>
   JSON.parse((await readUnixHttp(socketOf(machine), '/v1/status')).body).health;
@@ -35,7 +37,7 @@ async function expectNoError(name, machines, work, end = { problems: [], session
 }
 
 it.each([2, 3])('V5 planned work on %i firewalls raises no error', (firewalls) =>
-  withMachines({ firewalls }, async (cluster) => {
+  withMachines({ firewalls, rules }, async (cluster) => {
     const all = cluster.firewalls.map((_, at) => new Machine(cluster, at + 1));
     const [fw1, fw2] = all;
     await fw1.raftwall(
