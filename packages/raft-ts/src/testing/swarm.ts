@@ -40,7 +40,7 @@ const progressMs = 10_000;
 
 /**
  * Node.js 20 can abort the process if a thread ends while V8 optimizes its code in the background.
- * So each thread optimizes its own code. A swarm has no spare core for that work anyway.
+ * So each thread optimizes its own code.
  */
 function startThread(script: URL): Worker {
   setFlagsFromString('--no-concurrent-recompilation');
