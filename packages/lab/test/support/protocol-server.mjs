@@ -19,6 +19,8 @@ import { readUdpLite, UDP_LITE, udpLiteEcho } from './udp-lite.mjs';
 const [port, ...addresses] = process.argv.slice(2);
 const PORTLESS = [47, 50, 253];
 const SCTP = 132;
+/** One socket answers all UDP flows. The default holds 256 datagrams, so a short stall of this process would look like a firewall's loss. */
+const UDP_BUFFER_BYTES = 4 << 20;
 
 function answerSctp(raw, bytes, from) {
   const packet = readSctp(bytes);
@@ -50,7 +52,8 @@ for (const local of addresses) {
     if (readUdpLite(bytes).to === Number(port)) lite.send(from, udpLiteEcho(bytes));
   });
   const sctp = new RawSocket(local, SCTP, (bytes, from) => answerSctp(sctp, bytes, from));
-  const udp = createSocket(local.includes(':') ? 'udp6' : 'udp4');
+  const type = local.includes(':') ? 'udp6' : 'udp4';
+  const udp = createSocket({ type, recvBufferSize: UDP_BUFFER_BYTES });
   udp.on('message', (bytes, { address, port: to }) => udp.send(bytes, to, address));
   udp.bind(Number(port), local);
   await once(udp, 'listening');
