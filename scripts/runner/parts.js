@@ -9,6 +9,7 @@
  * @property {string[]} [flags] Of vitest.
  * @property {true | string[]} [alone] All its files, or these, fill the cores or have time bounds. Nothing runs beside them.
  * @property {true} [hasPriority] Its daemons have the CPU priority of the systemd unit, and would starve those of an ordinary lab.
+ * @property {true} [hasOwnClock] Its time is simulated, so it can run on the CPU time that the labs leave unused.
  *
  * @typedef {Record<string, Suite[]>} Parts
  */
@@ -17,6 +18,8 @@
 const fromDebian13 = (packages) => ['scripts/platforms/debian-13.sh', packages];
 const onDebian13 = ['env', 'RAFTWALL_WALK_SUITE=trixie'];
 const onOldKernel = ['scripts/platforms/debian-kernel.sh'];
+/** @type {Omit<Suite, 'name'>} */
+const inGuest = { platform: onOldKernel, alone: true };
 const unitProjects = ['unit', 'in-memory', 'isolated', 'contract'];
 const kernelProjects = ['kernel', 'slow-kernel'];
 const routingFiles = {
@@ -64,9 +67,19 @@ export const gateParts = Object.fromEntries(
  */
 export const longParts = {
   simulate: [
-    { name: 'sim', projects: ['sim', 'broken-rules'], only: ['packages/raft-ts'], alone: true },
-    { name: 'histories', projects: ['sim'], only: ['packages/replicator'], alone: true },
-    { name: 'routed-sim', projects: ['broken-rules'], only: ['packages/replicator'], alone: true },
+    {
+      name: 'sim',
+      projects: ['sim', 'broken-rules'],
+      only: ['packages/raft-ts'],
+      hasOwnClock: true,
+    },
+    { name: 'histories', projects: ['sim'], only: ['packages/replicator'], hasOwnClock: true },
+    {
+      name: 'routed-sim',
+      projects: ['broken-rules'],
+      only: ['packages/replicator'],
+      hasOwnClock: true,
+    },
     { name: 'mutation', projects: ['guards', 'mutants'], alone: true },
     {
       name: 'unit',
@@ -139,20 +152,28 @@ export const longParts = {
   'old-kernel': [
     {
       name: 'debian-kernel',
+      ...inGuest,
       projects: kernelProjects,
       only: ['packages/netlink', 'packages/keepalived', 'packages/cli'],
     },
-    { name: 'debian-daemon', projects: kernelProjects, only: ['packages/daemon'] },
-    { name: 'interfaces', platform: [...onOldKernel, '--own-clock'] },
-    { name: 'debian-sets', projects: ['shared'], only: ['sets'], tools: ['site-tools'] },
-    { name: 'flowtable' },
+    { name: 'debian-daemon', ...inGuest, projects: kernelProjects, only: ['packages/daemon'] },
+    { name: 'interfaces', platform: [...onOldKernel, '--own-clock'], hasOwnClock: true },
+    {
+      name: 'debian-sets',
+      ...inGuest,
+      projects: ['shared'],
+      only: ['sets'],
+      tools: ['site-tools'],
+    },
+    { name: 'flowtable', ...inGuest },
     {
       name: 'new-nft',
+      ...inGuest,
       projects: ['kernel'],
       only: ['saved-ruleset'],
       platform: [...fromDebian13('nftables'), ...onOldKernel],
     },
-  ].map((suite) => ({ platform: onOldKernel, alone: true, ...suite })),
+  ],
 };
 
 /**
@@ -164,7 +185,7 @@ const newSeeds = {
   projects: ['sim'],
   only: ['replicator/test/sim/simulator'],
   platform: ['env', `RAFTWALL_NEW_SEEDS=${process.env['RAFTWALL_NEW_SEEDS'] ?? 12_000}`],
-  alone: true,
+  hasOwnClock: true,
 };
 
 /**

@@ -20,6 +20,7 @@ import { RESULT_MARK } from './reporter.js';
 
 const VITEST = join(import.meta.dirname, '../../node_modules/vitest/vitest.mjs');
 const REPORTER = join(import.meta.dirname, 'reporter.js');
+const ON_IDLE_CORES = join(import.meta.dirname, 'idle-cores.sh');
 /** A lab mostly waits for timers, so two fit on two cores. */
 const LANES = 2;
 
@@ -41,11 +42,19 @@ export async function runJobs(jobs, run) {
       hasFailed ||= !hasPassed;
     }
   };
+  /** @param {Job[]} labs */
+  const runLabs = async (labs) => {
+    for (const hasPriority of [undefined, true]) {
+      const queue = labs.filter((job) => job.suite.hasPriority === hasPriority);
+      await Promise.all(Array.from({ length: LANES }, () => runLane(queue)));
+    }
+  };
   await runLane(jobs.filter((job) => job.isAlone));
-  for (const hasPriority of [undefined, true]) {
-    const shared = jobs.filter((job) => !job.isAlone && job.suite.hasPriority === hasPriority);
-    await Promise.all(Array.from({ length: LANES }, () => runLane(shared)));
-  }
+  const shared = jobs.filter((job) => !job.isAlone);
+  await Promise.all([
+    runLabs(shared.filter((job) => !job.suite.hasOwnClock)),
+    runLane(shared.filter((job) => job.suite.hasOwnClock)),
+  ]);
 }
 
 /**
@@ -83,6 +92,7 @@ async function runJob(job, run) {
  */
 async function runVitest({ suite, files }, { root, environment, interruption }, onLine) {
   const [program, ...args] = [
+    ...(suite.hasOwnClock ? [ON_IDLE_CORES] : []),
     ...(suite.platform ?? []),
     ...['node', VITEST, 'run', ...files],
     ...projectsOf(suite).map((project) => `--project=${project}`),

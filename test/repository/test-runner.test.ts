@@ -98,6 +98,20 @@ it('a suite whose daemons have priority does not run beside an ordinary one', as
   expect(lines).toEqual(['[toy] after']);
 });
 
+it('a suite with its own clock runs beside two labs, at the lowest CPU priority', async () => {
+  const waitForAll = 'until [ "$(wc -l <started)" = 3 ]; do sleep 0.02; done';
+  const script = `echo $0 >>started; ${waitForAll}; echo $0 $(ps -o class= $$)`;
+  const platformOf = (name) => ['timeout', '20', 'sh', '-c', script, name];
+  const jobs = [
+    jobOf({ first: '' }, { platform: platformOf('lab') }),
+    jobOf({ second: '' }, { platform: platformOf('lab') }),
+    jobOf({ third: '' }, { platform: platformOf('simulator'), hasOwnClock: true }),
+  ].map((job) => ({ ...job, isAlone: false }));
+  const lines = [];
+  await run(jobs, { print: (line) => lines.push(line) });
+  expect(lines.sort()).toEqual(['[toy] lab TS', '[toy] lab TS', '[toy] simulator IDL']);
+});
+
 it.each(['', '{"seconds":', 'null', '{}'])('the damaged record %j is named', (text) => {
   write('results.json', text);
   expect(() => new Results(root)).toThrow(/results\.json is damaged.*--fresh/);
