@@ -31,6 +31,9 @@ const INPUT_RULES = [
   '-P INPUT DROP',
 ] as const;
 
+/** The manual's rule for NAT in `async`. Without it, a new MASTER resets a connection whose reply arrives before its flow. */
+export const DROP_INVALID_INPUT = '-A INPUT -m state --state INVALID -j DROP';
+
 /** Which rules a firewall gets beyond the six. */
 export interface RulesetOptions {
   readonly ipv6?: boolean;

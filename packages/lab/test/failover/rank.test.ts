@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
 import type { Cluster, Firewall } from '../../src/index.ts';
+import { DROP_INVALID_INPUT } from '../../src/ruleset.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
 /** By then keepalived has noticed a dead daemon on the MASTER, and a standby could have preempted it. */
@@ -95,7 +96,7 @@ describe('V11 rank, with priorities 120, 100 and 110', () => {
 
 describe("V11 rank, with equal priorities and an operator's check", () => {
   const failure = ({ directory }: Firewall) => join(directory, 'uplink-down');
-  const it = sharedCluster({}, async (cluster) => {
+  const it = sharedCluster({ rules: { extra: [DROP_INVALID_INPUT] } }, async (cluster) => {
     await cluster.start();
     for (const firewall of cluster.firewalls) {
       const file = firewall.keepalived.configure();

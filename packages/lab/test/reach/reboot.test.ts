@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { plan, waitFor } from '../../src/index.ts';
+import { DROP_INVALID_INPUT } from '../../src/ruleset.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { addServers, defaultRoute, gatewaySite, remote, waitChecked } from './gateway-site.ts';
 
@@ -31,7 +32,7 @@ async function expectNoOutage(cluster, victim, prepare, during) {
 
 it('R1: also without preempt_delay, a failback waits for the default route', () =>
   withCluster(
-    gatewaySite({ priorities: [110, 100] }),
+    gatewaySite({ priorities: [110, 100], rule: DROP_INVALID_INPUT }),
     (cluster) => {
       const [first, second] = cluster.firewalls;
       return expectNoOutage(

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { parseDocument } from 'yaml';
 import { plan } from '../../src/index.ts';
 import { readUnixHttp } from '../../src/raftwall-daemon.ts';
+import { DROP_INVALID_INPUT } from '../../src/ruleset.ts';
 import { errorsIn, statusesDuring } from '../support/health-poll.ts';
 import { activeNodeLeads } from '../support/leadership.ts';
 import { withMachines } from '../support/with-cluster.ts';
@@ -17,8 +18,7 @@ import {
 import { Machine } from './machine.ts';
 
 const CONFIG = 'etc/raftwall/raftwall.yaml';
-/** The manual's rule for NAT in `async`. Without it, a new MASTER resets a connection whose reply arrives before its flow. */
-const rules = { extra: ['-A INPUT -m state --state INVALID -j DROP'] };
+const rules = { extra: [DROP_INVALID_INPUT] };
 const socketOf = (machine) => machine.path('run/raftwall/raftwall.sock');
 const healthOf = async (machine) =>
   JSON.parse((await readUnixHttp(socketOf(machine), '/v1/status')).body).health;

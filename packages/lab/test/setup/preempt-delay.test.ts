@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { type Cluster, plan } from '../../src/index.ts';
+import { DROP_INVALID_INPUT } from '../../src/ruleset.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { instance, KEEPALIVED } from './conntrackd-pair.ts';
 import { Machine, vipChanges } from './machine.ts';
@@ -55,7 +56,7 @@ async function boot(cluster: Cluster): Promise<Machine> {
 }
 
 it('R1 a failback waits for preempt_delay, so a late default route causes no outage', () =>
-  withMachines({ firewalls: 2 }, async (cluster) => {
+  withMachines({ firewalls: 2, rules: { extra: [DROP_INVALID_INPUT] } }, async (cluster) => {
     await setUp(cluster);
     const traffic = await cluster.openSessions({ sessions: 20, host: SERVER });
     await crash(cluster);
