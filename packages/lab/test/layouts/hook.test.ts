@@ -18,6 +18,8 @@ const options = {
 it('the VIP stays while take fails, a drain fails while release does, and status shows where the VIP is', () =>
   withMachines(options, async (cluster) => {
     for (const it of cluster.firewalls) it.startRaftwall();
+    // While the daemons still start, the first leader can lose its majority, and the active role with it.
+    await waitGreen(cluster);
     const first = await cluster.waitActive();
     const second = cluster.firewalls.find((it) => it !== first);
     const health = async () => {
