@@ -20,6 +20,11 @@ const onDebian13 = ['env', 'RAFTWALL_WALK_SUITE=trixie'];
 const onOldKernel = ['scripts/platforms/debian-kernel.sh'];
 /** @type {Omit<Suite, 'name'>} */
 const inGuest = { platform: onOldKernel, alone: true };
+/**
+ * In real time, an emulated CPU is too slow for a cluster to keep its quorum.
+ * @type {Omit<Suite, 'name'>}
+ */
+const clusterInGuest = { platform: [...onOldKernel, '--own-clock'], hasOwnClock: true };
 const unitProjects = ['unit', 'in-memory', 'isolated', 'contract'];
 const kernelProjects = ['kernel', 'slow-kernel'];
 const routingFiles = {
@@ -157,15 +162,15 @@ export const longParts = {
       only: ['packages/netlink', 'packages/keepalived', 'packages/cli'],
     },
     { name: 'debian-daemon', ...inGuest, projects: kernelProjects, only: ['packages/daemon'] },
-    { name: 'interfaces', platform: [...onOldKernel, '--own-clock'], hasOwnClock: true },
+    { name: 'interfaces', ...clusterInGuest },
     {
       name: 'debian-sets',
-      ...inGuest,
+      ...clusterInGuest,
       projects: ['shared'],
       only: ['sets'],
       tools: ['site-tools'],
     },
-    { name: 'flowtable', ...inGuest },
+    { name: 'flowtable', ...clusterInGuest },
     {
       name: 'new-nft',
       ...inGuest,
