@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { applyRuleset, type Namespace, NamespaceSet, waitFor } from '../../src/index.ts';
+import { applyRuleset, type Namespace, NamespaceSet, plan, waitFor } from '../../src/index.ts';
+import { DROP_INVALID_INPUT } from '../../src/ruleset.ts';
 
 const DEPLOY = fileURLToPath(new URL('../../../../deploy/', import.meta.url));
 
@@ -19,6 +20,24 @@ node: { id: fw1 }
 peers: { insecure: true }
 vrrp: { mode: ${mode}, instance: { group: G1 } }
 `;
+
+/**
+ * Sends a SYN-ACK that belongs to no connection to each address, and prints the sender of the first reset.
+ * Arguments: the sender's own address, and then the others. Node.js has no raw sockets.
+ */
+const SEND_EARLY_REPLIES = `
+  use Socket qw(:all);
+  my ($from, @targets) = map { inet_aton($_) } @ARGV;
+  socket(my $raw, AF_INET, SOCK_RAW, IPPROTO_TCP) or die $!;
+  for my $to (@targets) {
+    my $segment = pack('nnNNCCnnn', 80, 4000, 1, 1, 0x50, 0x12, 1000, 0, 0);
+    my $sum = unpack('%32n*', $from . $to . pack('nn', IPPROTO_TCP, 20) . $segment);
+    substr($segment, 16, 2) = pack('n', 0xffff - $sum % 0xffff);
+    send($raw, $segment, 0, pack_sockaddr_in(0, $to)) or die $!;
+  }
+  alarm 5;
+  recv($raw, my $reset, 100, 0);
+  print inet_ntoa(substr($reset, 12, 4));`;
 
 /** A configuration of keepalived without comments and empty lines. */
 function statements(text: string): string[] {
@@ -123,7 +142,7 @@ describe('what deploy/ offers', () => {
   it('testcase.iptables.sh makes the rules that the lab is tested with', async () => {
     await machine.exec('sh', [join(DEPLOY, 'firewall', 'testcase.iptables.sh')]);
     const other = await namespaces.create('lab');
-    await applyRuleset(other, {});
+    await applyRuleset(other, { extra: [`${DROP_INVALID_INPUT} -d ${plan.virtualRight}`] });
     for (const table of ['filter', 'nat']) {
       expect(await savedRules(machine, table)).toEqual(await savedRules(other, table));
     }
@@ -138,6 +157,30 @@ describe('what deploy/ offers', () => {
     expect(await machine.exec('nft', ['list', 'ruleset'])).toBe(once);
     expect(once).toContain('policy drop');
   });
+
+  it.each([
+    ['testcase.nft', 'nft', ['-f']],
+    ['testcase.iptables.sh', 'sh', []],
+  ])(
+    'with %s, a reply that reaches the VIP before its flow gets no reset',
+    async (file, program, options) => {
+      const own = '192.168.1.11';
+      const server = await namespaces.create('server');
+      await machine.ip([
+        `link set wire0 netns ${server.name}`,
+        `address add ${own}/24 dev eth0`,
+        `address add ${plan.virtualRight}/24 dev eth0`,
+      ]);
+      await server.ip([`address add ${plan.hostB}/24 dev wire0`, 'link set wire0 up']);
+      await machine.exec(program, [...options, join(DEPLOY, 'firewall', file)]);
+      const addresses = [plan.virtualRight, own];
+      for (const address of addresses) await server.exec('ping', ['-c', '1', '-w', '5', address]);
+
+      const script = ['-e', SEND_EARLY_REPLIES, plan.hostB, ...addresses];
+      // The own address must still get such packets: an SSH session that is older than the rules can be INVALID too.
+      expect(await server.exec('perl', script)).toBe(own);
+    },
+  );
 
   it('sysctl.conf is accepted by the kernel', async () => {
     await machine.exec('sysctl', ['-q', '-p', join(DEPLOY, 'firewall', 'sysctl.conf')]);
