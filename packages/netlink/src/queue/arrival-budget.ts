@@ -7,6 +7,7 @@ import {
   families,
   has,
   inputName,
+  type PacketSet,
   packetSet,
   protocol,
   sourcePort,
@@ -28,8 +29,10 @@ const SUSPENDED_MS = 1_000;
 const BUCKET_MS = 2_000;
 /** Packets of known senders that turn out to have no flow. */
 const MISS_RATE: Rate = { perSecond: 500, burst: 500 };
-/** Packets of unknown senders with one address or port. The burst lasts until a busy server's first reply is released. */
-const SHARE_RATE: Rate = { perSecond: 200, burst: 1_000 };
+/** Packets of unknown senders with one port or address. The burst lasts until a busy server's first reply is released. */
+const TO_PORT_RATE: Rate = { perSecond: 200, burst: 1_000 };
+const FROM_HOST_RATE: Rate = { perSecond: 250, burst: 1_250 };
+const FROM_PORT_RATE: Rate = { perSecond: 300, burst: 1_500 };
 /** All packets of unknown senders, for each interface and protocol. */
 const TOTAL_RATE: Rate = { perSecond: 1_000, burst: 3_000 };
 const TCP_RST = 0x04;
@@ -50,18 +53,25 @@ const senders = [
 
 /**
  * A packet that exceeds one share does not count against the next ones. The destination port is first: UDP requests have it in common,
- * and must not use up the budget of replies.
+ * and must not use up the budget of replies. Each share is larger than the one before it. Otherwise the part of a flood that one share
+ * admits would use up the next one too.
  */
-const shares = [
-  packetSet('to_port', BUCKET_MS, [inputName, protocol, destinationPort]),
-  ...families.map((it) => packetSet('from_host', BUCKET_MS, [it.source, protocol], it)),
-  packetSet('from_port', BUCKET_MS, service),
+const shares: readonly { set: PacketSet; rate: Rate }[] = [
+  {
+    set: packetSet('to_port', BUCKET_MS, [inputName, protocol, destinationPort]),
+    rate: TO_PORT_RATE,
+  },
+  ...families.map((it) => ({
+    set: packetSet('from_host', BUCKET_MS, [it.source, protocol], it),
+    rate: FROM_HOST_RATE,
+  })),
+  { set: packetSet('from_port', BUCKET_MS, service), rate: FROM_PORT_RATE },
 ];
 const total = packetSet('from_interface', BUCKET_MS, [inputName, protocol]);
 
 export const budgetSets: readonly NftSet[] = [
   ...senders.flatMap(({ known, suspended }) => [known, suspended]),
-  ...shares,
+  ...shares.map(({ set }) => set),
   total,
 ];
 
@@ -80,7 +90,7 @@ export function budgetChains(queue: Expression): readonly NftChain[] {
       [unknown],
     ]),
     chain('unknown_sender', null, [
-      ...shares.map(({ key, name }) => [...key, nft.exceedsIn(name, SHARE_RATE), nft.accept]),
+      ...shares.map(({ set, rate }) => [...set.key, nft.exceedsIn(set.name, rate), nft.accept]),
       [...total.key, nft.exceedsIn(total.name, TOTAL_RATE), nft.accept],
       [queue],
     ]),

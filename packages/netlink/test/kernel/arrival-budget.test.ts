@@ -63,6 +63,25 @@ it.each([
   },
 );
 
+it.each([
+  ['to one port', 'host', anyPort('sport'), anyPort('sport')],
+  [
+    'from one host',
+    'source port',
+    `ip saddr set 10.9.0.1 udp sport set 123 ${anyPort('dport')}`,
+    `udp sport set 123 ${anyPort('dport')}`,
+  ],
+])('P2 a flood %s leaves a budget for other packets from its %s', async (_, __, varied, other) => {
+  // These packets have no flow, so their sender never becomes known.
+  net.server.nft(`table ip other {
+    chain out { type filter hook postrouting priority 0; ip daddr 10.1.0.8 ${other}; }
+  }`);
+  const flooding = flood(varied);
+  await expect.poll(() => held.length).toBeGreaterThan(1_000);
+  await Promise.all([flooding, net.server.ask('udp-send', '10.1.0.8', '8', '40', '40')]);
+  await expect.poll(() => heldTo('10.1.0.8')).toBe(40);
+});
+
 it('P2 a server whose address a flood has used is held at any rate again afterwards', async () => {
   await net.client.ask('udp-ask', 'udp4', '4000', '10.2.0.2', '53');
   await flood(`udp sport set 53 ${anyPort('dport')}`);
