@@ -25,11 +25,17 @@ async function statusOf({ raftwall }: Firewall): Promise<NodeStatus> {
   return JSON.parse(await raftwall.read('/v1/status'));
 }
 
-/** Every member reports problems with all these texts. Without texts, none has a problem. */
+/**
+ * Every member reports problems with all these texts. Without texts, none has a problem.
+ * A problem that a planned change still explains does not match: `doctor` names the change in its place.
+ */
 async function expectProblems({ firewalls }: Cluster, ...texts: readonly string[]): Promise<void> {
   const read = async (firewall: Firewall) => {
     const { problems, sessionsSafe } = (await statusOf(firewall)).health!;
-    return { sessionsSafe, problems: problems.map(({ code, message }) => `${code}: ${message}`) };
+    const lines = problems.map(({ code, message, inProgress }) =>
+      inProgress ? `${code} is in progress` : `${code}: ${message}`,
+    );
+    return { sessionsSafe, problems: lines };
   };
   const expected =
     texts.length === 0
