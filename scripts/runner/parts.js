@@ -172,6 +172,12 @@ export const longParts = {
     },
     { name: 'flowtable', ...clusterInGuest },
     {
+      name: 'debian-sip',
+      ...clusterInGuest,
+      projects: ['lab', 'failover'],
+      only: ['testcase/helpers', 'sip-registration'],
+    },
+    {
       name: 'new-nft',
       ...inGuest,
       projects: ['kernel'],

@@ -11,6 +11,7 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { hasSipHelper, NO_SIP_HELPER } from '../../../netlink/test/support/sip-helper.ts';
 import { NetlinkKernel } from '../../src/testing/netlink-kernel.ts';
 import {
   attributeCases,
@@ -106,6 +107,8 @@ describe('what one kernel has comes through log and table into another kernel', 
   let from: Machine;
   let to: Machine;
   const cases = [...protocolCases(), ...attributeCases()];
+  const flows = cases.map(({ flow }) => flow).filter((it) => it.helper !== 'sip' || hasSipHelper());
+  const expecting = flows.filter(({ attributes }) => attributes & helper);
   const table = new FlowTable({}, { nowMs: () => performance.now() });
   const expectations = new ExpectationTable();
   const arrived = new Map<string, FlowRecord>();
@@ -114,8 +117,7 @@ describe('what one kernel has comes through log and table into another kernel', 
   beforeAll(async () => {
     from = new Machine();
     to = new Machine();
-    expect(await from.inject(cases.map(({ flow }) => flow))).toEqual(cases.map(() => 0));
-    const expecting = cases.map(({ flow }) => flow).filter(({ attributes }) => attributes & helper);
+    expect(await from.inject(flows)).toEqual(flows.map(() => 0));
     await expectInto(from, expecting.map(expectationOf));
     const operations = await from.operations();
     table.apply(operations);
@@ -144,7 +146,8 @@ describe('what one kernel has comes through log and table into another kernel', 
     expect([...(await machine.kernel.execute(batch))]).toEqual(list.flatMap(() => [0, 0]));
   }
 
-  it.each(cases)('$name', ({ flow }) => {
+  it.for(cases)('$name', ({ flow }, { skip }) => {
+    skip(!flows.includes(flow), NO_SIP_HELPER);
     const row = rows.get(keyOf(flow));
     const found = arrived.get(keyOf(flow));
     expect(row).toBeDefined();
@@ -182,7 +185,7 @@ describe('what one kernel has comes through log and table into another kernel', 
     await to.kernel.dumpExpectations((it) => {
       found.set(it.master.originalL4, new ExpectationRecord().copyFrom(it));
     });
-    expect(found.size).toBe(3);
+    expect(found.size).toBe(hasSipHelper() ? 3 : 2);
     for (const it of expectations.values()) {
       const copy = found.get(it.master.originalL4)!;
       expect({ ...copy, timeoutSeconds: 0 }).toEqual({ ...it, timeoutSeconds: 0 });

@@ -98,7 +98,7 @@ describe('nftables', () => {
     [ERROR, forward('mark 1 drop; mark set 1; mark 1 $'), 'drop', 'accept'],
     [ERROR, forward('ip daddr set $'), '10.0.0.1', '10.0.0.2'],
     [ERROR, forward('$'), 'meta mark set ct mark', 'counter'],
-    [ERROR, helper, 'ftp', 'sip'],
+    [ERROR, helper, 'ftp', 'irc'],
   ])('%s: `%s` with `%s` and `%s`', async (code, body, ...sides) =>
     expect(await worst(...sides.map((it) => nft(body.replace('$', it))))).toBe(code),
   );

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
+import { hasSipHelper, NO_SIP_HELPER } from '../../../netlink/test/support/sip-helper.ts';
 import { type Cluster, type Firewall, plan } from '../../src/index.ts';
 import { steeredInterfaces, waitOwners } from '../../src/routed/steering.ts';
 import { Datagrams, deliver } from '../support/datagrams.ts';
@@ -56,6 +57,8 @@ async function expectRegistered({ powered }: Cluster): Promise<void> {
   for (const it of powered) await expect.poll(() => listOf(it), { timeout: 2_000 }).toEqual(wanted);
   expect(await powered[0]!.raftwall.command(['verify'])).toMatch(/^equal$/m);
 }
+
+beforeEach(({ skip }) => skip(!hasSipHelper(), NO_SIP_HELPER));
 
 it('registered phones get calls from other ports of the provider after a move, a move back and a power loss', () =>
   withCluster({ rules }, async (cluster) => {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { hasSipHelper, NO_SIP_HELPER } from '../../../netlink/test/support/sip-helper.ts';
 import { type Cluster, conntrackView, type Firewall, plan, waitFor } from '../../src/index.ts';
 import { Datagrams, deliver } from '../support/datagrams.ts';
 import { LineProcess } from '../support/line-process.ts';
@@ -120,7 +121,10 @@ class Talk {
   }
 }
 
-it('what FTP, SIP and TFTP announced before the power loss of the active firewall arrives after it', async () => {
+it('what FTP, SIP and TFTP announced before the power loss of the active firewall arrives after it', async ({
+  skip,
+}) => {
+  skip(!hasSipHelper(), NO_SIP_HELPER);
   // Nobody answers a request of TFTP itself, and what it expects goes with it.
   const sysctls = { 'net.netfilter.nf_conntrack_udp_timeout': 120 };
   await withCluster({ rules: { extra: RULES }, sysctls }, async (cluster) => {

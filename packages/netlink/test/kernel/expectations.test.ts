@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { l4, setAddress, setTuples } from '../support/entries.ts';
 import { Errno, KernelClient } from '../support/kernel-client.ts';
 import { TestNamespace } from '../support/namespace.ts';
+import { hasSipHelper, NO_SIP_HELPER } from '../support/sip-helper.ts';
 
 let namespace: TestNamespace;
 let kernel: KernelClient;
@@ -73,32 +74,36 @@ const cases = [
 ] as const;
 
 describe('an expectation', () => {
-  it.each(cases)('of %s is made, dumped, limited and taken back', async (_, master, protocol) => {
-    const expectation = expectationOf(master, protocol);
-    expect(await kernel.one((batch) => batch.expect(expectation))).toBe(Errno.ENOENT);
-    expect(await kernel.one((batch) => batch.create(master))).toBe(0);
-    expect((await kernel.get(master))!.helper).toBe(master.helper);
-    expect(await kernel.one((batch) => batch.expect(expectation))).toBe(0);
-    expect(await kernel.one((batch) => batch.expect(expectation))).toBe(Errno.EEXIST);
+  it.for(cases)(
+    'of %s is made, dumped, limited and taken back',
+    async ([, master, protocol], { skip }) => {
+      skip(master.helper === 'sip' && !hasSipHelper(), NO_SIP_HELPER);
+      const expectation = expectationOf(master, protocol);
+      expect(await kernel.one((batch) => batch.expect(expectation))).toBe(Errno.ENOENT);
+      expect(await kernel.one((batch) => batch.create(master))).toBe(0);
+      expect((await kernel.get(master))!.helper).toBe(master.helper);
+      expect(await kernel.one((batch) => batch.expect(expectation))).toBe(0);
+      expect(await kernel.one((batch) => batch.expect(expectation))).toBe(Errno.EEXIST);
 
-    const { errnos } = await kernel.run((batch) => batch.limitExpectation(expectation));
-    expect([...errnos]).toEqual([0]);
-    const [found, ...more] = await kernel.dumpExpectations();
-    expect(more).toEqual([]);
-    const expected = structuredClone({ ...expectation });
-    expect(found).toEqual({
-      ...expected,
-      addressWords: found!.addressWords,
-      timeoutSeconds: found!.timeoutSeconds,
-    });
-    expect(found!.timeoutSeconds).toBeGreaterThan(55);
-    expect(found!.timeoutSeconds).toBeLessThanOrEqual(60);
+      const { errnos } = await kernel.run((batch) => batch.limitExpectation(expectation));
+      expect([...errnos]).toEqual([0]);
+      const [found, ...more] = await kernel.dumpExpectations();
+      expect(more).toEqual([]);
+      const expected = structuredClone({ ...expectation });
+      expect(found).toEqual({
+        ...expected,
+        addressWords: found!.addressWords,
+        timeoutSeconds: found!.timeoutSeconds,
+      });
+      expect(found!.timeoutSeconds).toBeGreaterThan(55);
+      expect(found!.timeoutSeconds).toBeLessThanOrEqual(60);
 
-    expect(await kernel.one((batch) => batch.unexpect(expectation))).toBe(0);
-    expect(await kernel.one((batch) => batch.unexpect(expectation))).toBe(Errno.ENOENT);
-    expect(await kernel.dumpExpectations()).toEqual([]);
-    await kernel.run((batch) => batch.delete(master));
-  });
+      expect(await kernel.one((batch) => batch.unexpect(expectation))).toBe(0);
+      expect(await kernel.one((batch) => batch.unexpect(expectation))).toBe(Errno.ENOENT);
+      expect(await kernel.dumpExpectations()).toEqual([]);
+      await kernel.run((batch) => batch.delete(master));
+    },
+  );
 
   it('carries the translation of what is expected, and who follows it', async () => {
     const [, master] = cases[0];
@@ -118,7 +123,8 @@ describe('an expectation', () => {
     expect(await kernel.dumpExpectations()).toEqual([]);
   });
 
-  it('keeps its class, so that those of RTP and RTCP do not evict each other', async () => {
+  it('keeps its class, so that those of RTP and RTCP do not evict each other', async ({ skip }) => {
+    skip(!hasSipHelper(), NO_SIP_HELPER);
     const [, master] = cases[2];
     await kernel.run((batch) => {
       batch.create(master);
@@ -170,12 +176,13 @@ describe('an expectation', () => {
     expect(listener.malformed).toBe(0);
   });
 
-  it.each([
+  it.for([
     ['tftp', 69, 7777],
     ['sip', 5060, 7778],
-  ])(
+  ] as const)(
     'of %s that a message made lets a flow in that has its master, and no helper of its own',
-    async (helper, service, port) => {
+    async ([helper, service, port], { skip }) => {
+      skip(helper === 'sip' && !hasSipHelper(), NO_SIP_HELPER);
       const host = '127.0.0.1';
       const master = session(helper, Protocol.udp, service, host, host);
       await kernel.run((batch) => {
