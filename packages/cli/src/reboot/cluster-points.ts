@@ -14,10 +14,21 @@ const fileCodes = ['config-changed', 'keepalived-misconfigured'];
 
 /** The problems that matter for a reboot of this member. */
 export function problemPoints(status: NodeStatus): Point[] {
-  return (status.health?.problems ?? []).flatMap((problem) => {
+  const problems = status.health?.problems ?? [];
+  const points = problems.flatMap((problem) => {
     const result = weightOf(problem, status);
     return result === null ? [] : point(result, `${problem.message} [${problem.code}]`);
   });
+  const hasDifference = problems.some(({ code }) => differenceCodes.includes(code));
+  return hasDifference ? [...points, ...differenceAdvice(status)] : points;
+}
+
+/** raftwall cannot tell which side of a difference is right. */
+function differenceAdvice(status: NodeStatus): Point[] {
+  const successors = successorsOf(status).join(' and ');
+  if (status.witness || successors === '') return [];
+  const text = `The firewalls differ, and the traffic now passes ${successors}. Check that your sessions work there.`;
+  return [point('check', text)];
 }
 
 function weightOf(problem: HealthProblem, status: NodeStatus): Point['result'] | null {
@@ -47,7 +58,11 @@ function quorumPoints({ node, members, vrrp, witness }: NodeStatus): Point[] {
   if (voters.length <= 2 && vrrp !== null) return [];
   // A witness does not know the VRRP mode.
   const effect = `No flow is then replicated.${witness ? ` ${strict}` : ''}`;
-  return [point('check', `${text} ${effect} Check whether another member can return first.`)];
+  const absent = voters
+    .filter(({ id, reachable }) => !reachable && id !== node)
+    .map(({ id }) => id);
+  const advice = `Check whether ${absent.join(' or ') || 'another member'} can return first.`;
+  return [point('check', `${text} ${effect} ${advice}`)];
 }
 
 function standbyPoints({ node, members, witness }: NodeStatus): Point[] {

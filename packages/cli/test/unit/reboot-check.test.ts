@@ -81,6 +81,19 @@ it.each([
   expect(await verdict([status])).toMatchObject({ safe });
 });
 
+it('a difference names the firewall on which to check the sessions', async () => {
+  const status = drainedStatus({}, [problem('rules-differ', null, 'The rules differ.')]);
+  expect((await verdict([status])).text).toMatch(
+    /\[rules-differ\]\n.*the traffic now passes fw2\. Check that your sessions work there\./,
+  );
+});
+
+it('names the member whose return would keep the quorum', async () => {
+  expect((await verdict([drainedStatus({ members: oneLost })])).text).toContain(
+    'Check whether fw3 can return first.',
+  );
+});
+
 it('waits until the move is reported, and the packets have stopped', async () => {
   const answers = [sampleStatus(), drainedStatus({ members: forwarding }), drainedStatus()];
   expect(await verdict(answers)).toMatchObject({ safe: true });
