@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { plan } from './address-plan.ts';
 import type { Namespace } from './namespace.ts';
 
@@ -59,11 +60,20 @@ export async function applyRuleset(namespace: Namespace, options: RulesetOptions
   if (options.dnat === true) rules.push(DNAT);
   if (options.guardInput === true) rules.push(...INPUT_RULES);
   rules.push(...(options.extra ?? []));
+  await loadNatHelpers(namespace, rules);
   for (const rule of rules) await namespace.exec('iptables', ['-w', ...rule.split(' ')]);
   if (options.ipv6 !== true) return;
   for (const rule of [...FORWARD_RULES, SNAT6, ...(options.extra6 ?? [])]) {
     await namespace.exec('ip6tables', ['-w', ...rule.split(' ')]);
   }
+}
+
+/** A rule that names a helper loads its conntrack module, but not the module that rewrites the addresses in its messages. */
+async function loadNatHelpers(namespace: Namespace, rules: readonly string[]): Promise<void> {
+  const helpers = rules.flatMap((rule) => /--helper (\w+)/.exec(rule)?.[1] ?? []);
+  const hasModules = existsSync('/proc/modules');
+  if (helpers.length === 0 || !hasModules) return;
+  await namespace.exec('modprobe', ['--all', ...helpers.map((name) => `nf_nat_${name}`)]);
 }
 
 /** Reads the counters of the rules that log INVALID. */
