@@ -8,8 +8,13 @@ it('no member reports a lost quorum or a lost member while leadership moves', ()
     let isMoving = true;
     const watches = cluster.firewalls.map(async ({ raftwall }) => {
       const client = new AdminClient(new NodeTransport({ socketPath: raftwall.socket }));
-      while (isMoving)
-        for (const { code } of (await client.status()).health!.problems) codes.add(code);
+      while (isMoving) {
+        const { problems, planned = [] } = (await client.status()).health!;
+        // For some seconds after the daemons have started, an election is listed as a part of that start.
+        const isStarting = planned.some(({ kind }) => kind === 'start');
+        for (const { code, inProgress } of problems)
+          if (!(inProgress && isStarting)) codes.add(code);
+      }
     });
     try {
       for (let round = 0; round < 6; round += 1) {
