@@ -18,6 +18,7 @@ import {
 } from '../data-thread/kernel-options.ts';
 import type { Logger } from '../runtime/logger.ts';
 import { DumpDelivery } from './dump-delivery.ts';
+import { EntryLookup } from './entry-lookup.ts';
 import { HookProbes } from './hook-probes.ts';
 import { type KernelTimeouts, readKernelTimeouts } from './kernel-timeouts.ts';
 
@@ -119,6 +120,11 @@ export class HostKernel {
       while (cursor.next()) visit(cursor.entry);
     };
     await this.#inTurn(() => this.#dumper.dump({}, take));
+  }
+
+  /** The caller stops it. */
+  newLookup(): EntryLookup {
+    return new EntryLookup(placeOf(this.#options));
   }
 
   /** One dump at a time; whoever comes meanwhile waits. */

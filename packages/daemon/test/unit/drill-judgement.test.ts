@@ -124,6 +124,14 @@ describe("a drill's traffic", () => {
     expect(traffic.stayMs).toBeLessThanOrEqual(2_250);
   });
 
+  it('finds traffic that stays behind and pauses, although the target does not count', async () => {
+    const moved = (ms: number): Packets => (ms > 1_750 && ms < 3_000 ? '--' : 'to');
+    expect(await judge({ moved, targetAnswersMs: -Infinity })).toMatchObject({
+      result: 'failed',
+      message: expect.stringMatching(/on wan .* virtual MAC/),
+    });
+  });
+
   it('fails if a hook leaves one network behind', async () => {
     expect(await judge({ moved: () => 'to', mover: 'hook' })).toMatchObject({
       result: 'failed',

@@ -5,6 +5,7 @@ import { type Cluster, type Firewall, hasCommit, olderTree, plan } from '../../s
 import type { Traffic, TrafficOptions } from '../../src/traffic/traffic.ts';
 import { releases } from '../release/releases.ts';
 import { expectDrill } from '../support/drill.ts';
+import { pinOnlySession } from '../support/pinned-entry.ts';
 import { sharedCluster, withCluster, withMachines } from '../support/with-cluster.ts';
 
 const members = [1, 2].map((n) => ({ id: `fw${n}`, address: `10.77.0.${n}` }));
@@ -118,6 +119,18 @@ describe('without path checks, a drill', () => {
         expectFailure(cluster, 'eth0', /on eth0 .* virtual MAC/, '--stay'),
       ),
     ),
+  );
+
+  step(
+    'finds that router also if the former MASTER gives the session a new conntrack id',
+    (cluster) =>
+      withSessions(cluster, { sessions: 1 }, async () => {
+        const [fw1] = pairOf(cluster);
+        const currentId = await pinOnlySession(fw1);
+        const before = await currentId();
+        await ignoringArp(cluster, 'eth0', () => expectFailure(cluster, 'eth0', /virtual MAC/));
+        expect(await currentId()).not.toBe(before);
+      }),
   );
 
   step('fails if the target cannot route the packets', (cluster) =>

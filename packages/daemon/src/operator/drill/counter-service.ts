@@ -1,15 +1,18 @@
 import type { PeerDocuments } from '@raftwall/replicator';
 import { Turns } from '@raftwall/replicator/internal';
+import type { EntryLookup } from '../../kernel/entry-lookup.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import type { Logger } from '../../runtime/logger.ts';
+import { FollowedSessions } from './followed-sessions.ts';
 import type { SessionCounter } from './session-counter.ts';
-import { noCounts, type SessionCounts } from './session-history.ts';
-import { type EntryScan, idsOf } from './session-sample.ts';
+import type { SessionCounts } from './session-history.ts';
+import { type EntryScan, entriesOf, type SessionEntry } from './session-sample.ts';
 
 export interface CounterServiceDependencies {
   readonly documents: Pick<PeerDocuments, 'fetch' | 'serve'>;
   readonly logger: Pick<Logger, 'warn'>;
   readonly newCounter: () => Promise<SessionCounter>;
+  readonly newLookup: () => EntryLookup;
   readonly scan: EntryScan;
 }
 
@@ -26,8 +29,9 @@ interface Answer {
 interface Lease {
   readonly drill: string;
   readonly counter: SessionCounter;
+  readonly lookup: EntryLookup;
   readonly timer: NodeJS.Timeout;
-  ids: readonly (number | null)[];
+  sessions: FollowedSessions | null;
 }
 
 const documentPrefix = 'drill ';
@@ -71,8 +75,9 @@ export class CounterService {
       this.#lease ??= {
         drill,
         counter: await this.#dependencies.newCounter(),
+        lookup: this.#dependencies.newLookup(),
         timer: setTimeout(() => void this.end(drill), leaseMs).unref(),
-        ids: [],
+        sessions: null,
       };
       if (this.#lease.drill !== drill) throw new Error('another drill is running there');
       this.#lease.timer.refresh();
@@ -80,19 +85,18 @@ export class CounterService {
     });
   }
 
-  watch(drill: string, ids: Lease['ids']): Promise<void> {
+  watch(drill: string, entries: readonly (SessionEntry | null)[]): Promise<void> {
     return this.use(drill, (lease) => {
-      lease.ids = ids;
-      return lease.counter.watch(ids.filter((id) => id !== null));
+      lease.sessions = new FollowedSessions(entries, lease);
+      return lease.sessions.start();
     });
   }
 
-  /** @returns the counts in the order of the ids */
+  /** @returns the counts in the order of the entries */
   read(drill: string): Promise<readonly SessionCounts[]> {
-    return this.use(drill, async ({ counter, ids }) => {
-      if (ids.length === 0) throw new Error('its counters were removed');
-      const counts = await counter.read();
-      return ids.map((id) => counts.get(id ?? -1) ?? noCounts());
+    return this.use(drill, async ({ sessions }) => {
+      if (sessions === null) throw new Error('its counters were removed');
+      return await sessions.read();
     });
   }
 
@@ -103,6 +107,7 @@ export class CounterService {
       if (lease === null || (drill ?? lease.drill) !== lease.drill) return;
       this.#lease = null;
       clearTimeout(lease.timer);
+      await lease.lookup.stop();
       await lease.counter.remove().catch((error) => {
         this.#dependencies.logger.warn(`Could not remove a drill's counters: ${messageOf(error)}`);
       });
@@ -113,7 +118,7 @@ export class CounterService {
     const request = JSON.parse(text) as Request & { readonly drill: string };
     switch (request.verb) {
       case 'watch':
-        await this.watch(request.drill, await idsOf(request.keys, this.#dependencies.scan));
+        await this.watch(request.drill, await entriesOf(request.keys, this.#dependencies.scan));
         return {};
       case 'read':
         return { counts: await this.read(request.drill) };

@@ -56,6 +56,12 @@ export function watchOnly(family: IpFamily, ids: readonly number[]): string {
   return [
     `flush chain ${table} sample`,
     ...['watched', 'acks', ...countedSets].map((set) => `flush set ${table} ${set}`),
-    ...forAny(ids, (elements) => `add element ${table} watched ${elements}`),
+    watchAlso(family, ids),
   ].join('\n');
+}
+
+export function watchAlso(family: IpFamily, ids: readonly number[]): string {
+  const add = (elements: string): string =>
+    `add element ${family} ${DRILL_TABLE} watched ${elements}`;
+  return forAny(ids, add).join('\n');
 }

@@ -85,11 +85,16 @@ export class Judgement {
     return this.#interfaces.some(({ silent }) => silent.length > 0);
   }
 
+  /** Some traffic still passed the origin a moment ago. It will either follow the move, or become a fault. */
+  get isWaitingForStrays(): boolean {
+    return this.#hasRecentStrays && this.#mover !== 'free';
+  }
+
   /** A longer stay on the target would show nothing more. */
   get isComplete(): boolean {
     const { findings } = this;
     if (findings.every((it) => it.continued === it.sessions)) return true;
-    if (this.#hasRecentStrays && this.#mover !== 'free') return false;
+    if (this.isWaitingForStrays) return false;
     const hasContinued = findings.every(({ state }) => state === 'continued');
     const waitMs = hasContinued ? 2 * patience[this.#mover].pauseMs : sparseMs;
     return this.#elapsedMs(this.#round) >= Math.min(waitMs, sparseMs);

@@ -5,7 +5,7 @@ import type { KernelHooks } from '@raftwall/replicator';
 import { inSlices } from '../../runtime/pacing.ts';
 import { runTool } from '../../runtime/tool-output.ts';
 import type { IpFamily } from '../../steering/nft-text.ts';
-import { countedSets, countingTable, watchOnly, watchSample } from './counting-rules.ts';
+import { countedSets, countingTable, watchAlso, watchOnly, watchSample } from './counting-rules.ts';
 import { noCounts, type SessionCounts } from './session-history.ts';
 
 /** Counts the packets of some sessions in this kernel, by conntrack id. It needs no `nf_conntrack_acct`. */
@@ -27,6 +27,11 @@ export class SessionCounter {
   /** Counts these sessions instead. @throws {Error} If nft fails. */
   watch(ids: readonly number[]): Promise<void> {
     return this.#load((family) => watchOnly(family, ids));
+  }
+
+  /** @throws {Error} If nft fails. */
+  watchAlso(ids: readonly number[]): Promise<void> {
+    return this.#load((family) => watchAlso(family, ids));
   }
 
   /** A session without packets is absent. */

@@ -1,4 +1,4 @@
-import type { FlowFields } from '@raftwall/flow-table';
+import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { type ConntrackEntry, formatAddress } from '@raftwall/netlink';
 import { AF_INET, Protocol } from '@raftwall/netlink/constants';
 import { isEstablishedTcp } from '@raftwall/replicator/internal';
@@ -8,8 +8,13 @@ import type { LiveSession } from './watched-session.ts';
 /** Visits each conntrack entry. Only the kernel's own entries have the ids by which nftables counts. */
 export type EntryScan = (visit: (entry: ConntrackEntry) => void) => Promise<void>;
 
-export interface SampledSession extends LiveSession {
+/** The conntrack entry of a session in this kernel. */
+export interface SessionEntry {
   readonly id: number;
+  readonly flow: FlowFields;
+}
+
+export interface SampledSession extends LiveSession, SessionEntry {
   /** The same on every firewall. */
   readonly key: string;
   /** In the direction that had fewer. */
@@ -37,7 +42,7 @@ export async function chooseSessions(
     // One exchange, as of DNS, is no sign that another will follow.
     if (!isTcp && packets === 1) return;
     sessions.set(entry.id, {
-      id: entry.id,
+      ...copyOf(entry),
       key: keyOf(entry),
       family: entry.family === AF_INET ? 'ipv4' : 'ipv6',
       interfaces: [reply.exit, original.exit],
@@ -48,14 +53,25 @@ export async function chooseSessions(
   return fromEachPath([...sessions.values()].sort((a, b) => b.packets - a.packets));
 }
 
-/** @returns this kernel's id for each key; null if it lacks the session */
-export async function idsOf(keys: readonly string[], scan: EntryScan): Promise<(number | null)[]> {
+/** @returns this kernel's entry for each key; null if it lacks the session */
+export async function entriesOf(
+  keys: readonly string[],
+  scan: EntryScan,
+): Promise<(SessionEntry | null)[]> {
   const ports = new Set(keys.map((key) => Number.parseInt(key, 10)));
-  const ids = new Map<string, number>();
+  const entries = new Map<string, SessionEntry | null>(keys.map((key) => [key, null]));
   await scan((entry) => {
-    if (ports.has(entry.originalL4)) ids.set(keyOf(entry), entry.id);
+    if (!ports.has(entry.originalL4)) return;
+    const key = keyOf(entry);
+    if (entries.has(key)) entries.set(key, copyOf(entry));
   });
-  return keys.map((key) => ids.get(key) ?? null);
+  return keys.map((key) => entries.get(key) ?? null);
+}
+
+function copyOf(entry: ConntrackEntry): SessionEntry {
+  const flow = new FlowRecord();
+  flow.copyFrom(entry);
+  return { id: entry.id, flow };
 }
 
 /** Each path gets its first session before any gets a second. */

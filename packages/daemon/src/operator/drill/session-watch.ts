@@ -69,7 +69,8 @@ export class SessionWatch implements TrafficWatch {
       this.#judgement = judgement;
       if (this.#isInDoubt || judgement.hasFailed) return true;
       if (judgement.isComplete && !isSettling) return false;
-      if (failuresBefore > 0 && round - settledRound >= blindRounds) return false;
+      const isBlindWatchOver = failuresBefore > 0 && round - settledRound >= blindRounds;
+      if (isBlindWatchOver && !judgement.isWaitingForStrays) return false;
     }
   }
 

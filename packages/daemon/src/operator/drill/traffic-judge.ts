@@ -36,6 +36,7 @@ export class TrafficJudge {
       documents,
       logger,
       newCounter: async () => new SessionCounter(await kernel.hooks()),
+      newLookup: () => kernel.newLookup(),
       scan: this.#scan,
     });
   }
@@ -78,9 +79,8 @@ export class TrafficJudge {
   ): Promise<TrafficWatch> {
     const { config, member } = this.#dependencies;
     const counters = this.#counters;
-    const ids = sessions.map(({ id }) => id);
     const keys = sessions.map(({ key }) => key);
-    await counters.watch(drill, ids);
+    await counters.watch(drill, sessions);
     const started = counters.ask(target, drill, { verb: 'watch', keys });
     await started.catch(() => 'is thrown by the first reading');
     const scene = { origin: config().node.id, target, mover: moverOf(config()) };
