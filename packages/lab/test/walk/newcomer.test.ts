@@ -38,6 +38,12 @@ async function expectSurvival(site: DebianSite, traffic: Traffic, loser: string)
 /** Opens the first dashboard that `raftwall api-token create` printed, from a workstation on the members' network. */
 async function expectDashboard(site: DebianSite, printed: string): Promise<void> {
   const workstation = await site.topology.addWitness(FIREWALLS + 1);
+  // Chromium aborts its requests when an address appears, and the link-local one takes a second or two.
+  await expect
+    .poll(() => workstation.exec('ip', ['address', 'show', 'eth2', '-tentative']), {
+      timeout: 10_000,
+    })
+    .toContain('inet6 fe80:');
   const program = join(site.on('fw1').root, 'tmp/chromium');
   const script = `#!/bin/sh\nexec ip netns exec ${workstation.name} chromium "$@"\n`;
   writeFileSync(program, script, { mode: 0o755 });
