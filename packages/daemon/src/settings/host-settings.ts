@@ -69,6 +69,10 @@ export class HostSettings {
   /** A node takes the presence of a VIP for the state MASTER, so a wrong list would change the roles. */
   #checkVips(running: DaemonConfig, config: DaemonConfig): readonly string[] {
     const { addresses, vrrp } = this.#host;
+    // A script changes keepalived.conf and the settings within a moment.
+    const listed = vrrp.readVips();
+    const isKept = (vip: string): boolean | undefined =>
+      listed?.some(({ address }) => address === vip);
     const added = config.cluster.virtualAddresses.filter(
       (it) => !running.cluster.virtualAddresses.includes(it),
     );
@@ -81,16 +85,13 @@ export class HostSettings {
         throw new Error(
           'cluster.virtualAddresses: this MASTER has none of the VIPs. Keep one that it has, or change keepalived.conf first',
         );
-      const isMoved = (vip: string): boolean =>
-        isMaster && (vrrp.vips()?.some(({ address }) => address === vip) ?? true);
+      const isMoved = (vip: string): boolean => isMaster && (isKept(vip) ?? true);
       const own = present.find((it) => added.includes(it) && !isMoved(it));
       if (own !== undefined)
         throw new Error(
           `cluster.virtualAddresses: ${own} is an address of this firewall, which keepalived does not move`,
         );
     }
-    const isKept = (vip: string): boolean | undefined =>
-      vrrp.vips()?.some(({ address }) => address === vip);
     const removed = running.cluster.virtualAddresses.filter(
       (it) => !config.cluster.virtualAddresses.includes(it),
     );

@@ -34,6 +34,8 @@ export interface JoinedVrrp {
   follow(consensus: Consensus): void;
   /** Those of keepalived.conf; null if it has not been read. */
   vips(): readonly VirtualAddress[] | null;
+  /** The same, as the file has them now. `vips` can be half a second old. */
+  readVips(): readonly VirtualAddress[] | null;
   setVips(config: DaemonConfig): void;
   /** Checks keepalived now. */
   problems(): readonly Problem[];
@@ -120,6 +122,10 @@ export async function joinVrrp(
     },
     follow: () => undefined,
     vips: () => watch.vips,
+    readVips: () => {
+      poll();
+      return watch.vips;
+    },
     setVips: (next) => {
       for (const group of groups.values()) group.setVips(next);
     },
@@ -268,6 +274,7 @@ function withoutVrrp(): JoinedVrrp {
     portsOf: () => ports,
     follow: (consensus) => activity.follow(consensus),
     vips: () => null,
+    readVips: () => null,
     setVips: () => undefined,
     problems: () => [],
     conf: () => null,

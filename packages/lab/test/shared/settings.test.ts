@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { run } from '../../src/command.ts';
@@ -48,6 +48,24 @@ step('bad settings and a diff change nothing', async ({ firewalls: [fw1, fw2, fw
   );
   expect(await fw1.raftwall.command(['config', 'history', '--json'])).toBe('[]\n');
   expect(await tablesOf(fw1)).not.toContain('raftwall');
+});
+
+step('a VIP counts as listed in keepalived.conf as soon as it is there', async (cluster) => {
+  const files = cluster.firewalls.map(({ id }) =>
+    join(cluster.directory, id, 'run/keepalived.conf'),
+  );
+  const originals = files.map((it) => readFileSync(it, 'utf8'));
+  // The daemons also read the file twice a second, so one try could pass by chance.
+  for (let host = 111; host <= 115; host += 1) {
+    const vip = `192.168.1.${host}`;
+    for (const [at, file] of files.entries())
+      writeFileSync(file, originals[at].replace(plan.virtualRight, vip));
+    const text = `cluster: { virtualAddresses: [${plan.virtualLeft}, ${vip}] }`;
+    const printed = await send(cluster.firewalls[0], text, 'diff');
+    expect(printed).toContain(vip);
+    expect(printed).not.toContain('is not in keepalived.conf yet');
+  }
+  for (const [at, file] of files.entries()) writeFileSync(file, originals[at]);
 });
 
 step(
