@@ -121,18 +121,6 @@ describe('without path checks, a drill', () => {
     ),
   );
 
-  step(
-    'finds that router also if the former MASTER gives the session a new conntrack id',
-    (cluster) =>
-      withSessions(cluster, { sessions: 1 }, async () => {
-        const [fw1] = pairOf(cluster);
-        const currentId = await pinOnlySession(fw1);
-        const before = await currentId();
-        await ignoringArp(cluster, 'eth0', () => expectFailure(cluster, 'eth0', /virtual MAC/));
-        expect(await currentId()).not.toBe(before);
-      }),
-  );
-
   step('fails if the target cannot route the packets', (cluster) =>
     withSessions(cluster, {}, async () => {
       const [, fw2] = pairOf(cluster);
@@ -155,6 +143,17 @@ describe('without path checks, a drill', () => {
     );
   }
 });
+
+// It has its own cluster, because only the first drill that leaves traffic behind replaces the entry.
+it('a drill finds a router that ignores ARP, although the session gets a new conntrack id', () =>
+  withCluster({ firewalls: 2 }, (cluster) =>
+    withSessions(cluster, { sessions: 1 }, async () => {
+      const currentId = await pinOnlySession(pairOf(cluster)[0]);
+      const before = await currentId();
+      await ignoringArp(cluster, 'eth0', () => expectFailure(cluster, 'eth0', /virtual MAC/));
+      expect(await currentId()).not.toBe(before);
+    }),
+  ));
 
 it('a drill passes with priorities 150 and 100, and a virtual MAC cures a router that ignores ARP', () =>
   withCluster(
