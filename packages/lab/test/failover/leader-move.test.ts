@@ -12,8 +12,10 @@ it('no member reports a lost quorum or a lost member while leadership moves', ()
         const { problems, planned = [] } = (await client.status()).health!;
         // For some seconds after the daemons have started, an election is listed as a part of that start.
         const isStarting = planned.some(({ kind }) => kind === 'start');
-        for (const { code, inProgress } of problems)
-          if (!(inProgress && isStarting)) codes.add(code);
+        for (const { code, reason, inProgress } of problems) {
+          const isPlannedElection = code === 'no-quorum' && reason === 'election' && inProgress;
+          if (!(isPlannedElection && isStarting)) codes.add(code);
+        }
       }
     });
     try {
