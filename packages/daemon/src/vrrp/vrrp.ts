@@ -34,7 +34,7 @@ export interface JoinedVrrp {
   follow(consensus: Consensus): void;
   /** Those of keepalived.conf; null if it has not been read. */
   vips(): readonly VirtualAddress[] | null;
-  /** The same, as the file has them now. `vips` can be half a second old. */
+  /** The same, as the file has them now. `vips` is as of the last poll. */
   readVips(): readonly VirtualAddress[] | null;
   setVips(config: DaemonConfig): void;
   /** Checks keepalived now. */

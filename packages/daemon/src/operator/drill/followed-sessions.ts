@@ -16,7 +16,7 @@ interface Followed {
 }
 
 /**
- * Counts sessions through the replacement of their conntrack entries. The former MASTER replaces its TCP entries soon after the move
+ * Counts sessions through the replacement of their conntrack entries. The former MASTER can replace its TCP entries soon after the move
  * (docs/internals/windows.md), and a new entry has the same id only if the kernel happens to reuse the memory.
  */
 export class FollowedSessions {
