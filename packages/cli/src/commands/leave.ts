@@ -3,6 +3,7 @@ import { type AdminClient, type NodeStatus, UnreachableError } from '@raftwall/a
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import { STEERING_TABLE } from '@raftwall/netlink/constants';
 import type { Run } from '../context.ts';
+import { statusAfterElection } from '../election-wait.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { moveAside } from '../setup/data-directory.ts';
@@ -59,7 +60,7 @@ async function statusOf(
   machine: Machine,
 ): Promise<NodeStatus | null> {
   try {
-    return await client.status();
+    return await statusAfterElection(client);
   } catch (error) {
     if (!(error instanceof UnreachableError)) throw error;
     if (!hasVip(machine, cluster.virtualAddresses)) return null;

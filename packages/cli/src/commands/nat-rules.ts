@@ -8,6 +8,7 @@ import {
   sourceNatOf,
 } from '@raftwall/daemon/setup';
 import type { Run } from '../context.ts';
+import { statusAfterElection } from '../election-wait.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { type NatRequest, type NatTarget, parseNatRequest } from '../nat/nat-request.ts';
@@ -40,7 +41,7 @@ export function natRules(
     throw new UsageError(`--format must be nft or iptables, not ${JSON.stringify(format)}`);
   }
   return async ({ client, terminal, json, isOnThisMachine }) => {
-    const status = await client.status();
+    const status = await statusAfterElection(client);
     const firewalls = status.members.filter(({ witness }) => !witness).map(({ id }) => id);
     const node = options.node ?? status.node;
     if (!firewalls.includes(node)) {

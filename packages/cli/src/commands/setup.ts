@@ -15,6 +15,7 @@ import {
   stateNames,
 } from '@raftwall/daemon/setup';
 import type { Run } from '../context.ts';
+import { statusAfterElection } from '../election-wait.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import type { OwnSettings } from '../setup/config-text.ts';
@@ -345,9 +346,7 @@ async function repeated(
   const plan = await planFirewall(config, { bands, place: placeAgain }, machine, node.join);
   const note = `This machine is already set up as ${node.id} of the cluster ${cluster.name}.`;
   const removed = `If the member was removed, it does not join again with these files. ${startOver(machine)}`;
-  const status = await clientOf(config)
-    .status()
-    .catch(() => null);
+  const status = await statusAfterElection(clientOf(config)).catch(() => null);
   const isMember = status?.quorum && status.members.some(({ id }) => id === node.id);
   const notes = [
     note,

@@ -1,5 +1,6 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
 import type { CommandContext, Run } from '../context.ts';
+import { statusAfterElection } from '../election-wait.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { CONNTRACKD_TOPICS } from '../output/conntrackd-statistics.ts';
@@ -110,7 +111,9 @@ function flush(table: string, isSure: boolean): Run {
   checkParameter('F', table, CONNTRACK);
   return async (context) => {
     const { client, terminal } = context;
-    const status = await client.status();
+    const current = await client.status();
+    // With VRRP, the quorum does not decide who is in charge, so a lone MASTER does not wait.
+    const status = current.vrrp === null ? await statusAfterElection(client) : current;
     const { node } = status;
     if (!isInCharge(status)) {
       terminal.err(

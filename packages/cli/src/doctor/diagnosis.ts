@@ -21,6 +21,7 @@ import {
   readKeepalivedConf,
 } from '@raftwall/daemon/keepalived-conf';
 import { isNotSetUp, SET_UP } from '../advice.ts';
+import { statusAfterElection } from '../election-wait.ts';
 import { coverageChecks } from './coverage-checks.ts';
 import { hasUnexplainedRisk, withHealth } from './health-checks.ts';
 import { pathChecks, surveyChecks } from './member-checks.ts';
@@ -125,8 +126,9 @@ async function daemonChecks(
   pause: Pause,
 ): Promise<{ readonly findings: readonly Finding[]; readonly status: NodeStatus | null }> {
   try {
+    const { quorum } = await statusAfterElection(client, pause);
     // A survey makes the active nodes count their flows again, so the status is read after it.
-    const report = (await client.status()).quorum ? await survey(client) : null;
+    const report = quorum ? await survey(client) : null;
     const status = await explainedStatus(client, pause);
     const findings = [
       ok('daemon.reachable', `raftwalld of ${status.node} answers (version ${status.version})`),

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type MemberStatus, type NodeStatus, UnreachableError } from '@raftwall/admin-api/client';
 import { abortMarkerName, replaceFile } from '@raftwall/daemon/setup';
 import type { Run } from '../context.ts';
+import { statusAfterElection } from '../election-wait.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { conntrackdSections } from '../setup/conntrackd.ts';
@@ -67,9 +68,9 @@ export function abort(options: CommonOptions): Run {
 
 async function planAbort(member: Member, options: CommonOptions): Promise<Abort> {
   const { config, machine } = member;
-  const status = await clientOf(config)
-    .status()
-    .catch((error: unknown) => (error instanceof UnreachableError ? null : Promise.reject(error)));
+  const status = await statusAfterElection(clientOf(config)).catch((error: unknown) =>
+    error instanceof UnreachableError ? null : Promise.reject(error),
+  );
   const originals = readOriginals(machine);
   const hasConntrackd = (await conntrackdSections(machine.conntrackdFile)).includes('Sync');
   const isLive = config.kernel.apply && !config.node.witness;

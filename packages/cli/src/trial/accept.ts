@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { NodeStatus } from '@raftwall/admin-api/client';
 import { abortMarkerName } from '@raftwall/daemon/setup';
 import type { Run } from '../context.ts';
+import { statusAfterElection } from '../election-wait.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { conntrackdPorts } from '../setup/conntrackd.ts';
@@ -43,7 +44,7 @@ export function accept(options: CommonOptions): Run {
         'Run the command on the firewalls.',
       );
     const client = clientOf(config);
-    const status = await client.status();
+    const status = await statusAfterElection(client);
     const refusal = config.kernel.apply ? null : orderRefusal(member, status);
     if (refusal !== null && !options.dryRun) throw refusal;
     const live = await planLive(member, status, await client.trial());

@@ -7,6 +7,7 @@ import {
 import { isShareCertain, plannedText } from '@raftwall/admin-api/internal/client';
 import { diffLines } from 'diff';
 import type { Run } from '../context.ts';
+import { statusAfterElection } from '../election-wait.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { untestedTexts } from '../output/paths-text.ts';
@@ -67,7 +68,7 @@ async function freshStatus(client: AdminClient): Promise<NodeStatus> {
   await client
     .survey()
     .catch((error: unknown) => (error instanceof RefusedError ? null : Promise.reject(error)));
-  return await client.status();
+  return await statusAfterElection(client);
 }
 
 /** A node that was set up with `--root` shows that in its data directory. */
