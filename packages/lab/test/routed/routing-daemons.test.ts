@@ -46,7 +46,9 @@ it.each(['bird-ecmp', 'frr-ecmp'] as const)(
       expect(await sessions.losses()).toEqual({ retransmitted: 0, unanswered: 0 });
 
       fw2.raftwall.signal('SIGSTOP');
-      await routes(fw1, fw3);
+      // The signals expire after 3 s. The kernel's routes to their IPv6 prefixes stay for up to 30 s.
+      await site.waitRoutes([fw1, fw3], 10_000);
+      await sessions.expectAllGoOn();
       fw2.raftwall.signal('SIGCONT');
       await site.waitRoutes(all);
 

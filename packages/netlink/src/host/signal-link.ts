@@ -27,6 +27,11 @@ import {
 } from './route-message.ts';
 
 // linux/rtnetlink.h, if_link.h and if_addr.h.
+const RTM_NEWROUTE = 24;
+const RTA_PRIORITY = 6;
+const RT_TABLE_MAIN = 254;
+const RTPROT_BOOT = 3;
+const RTN_BLACKHOLE = 6;
 const RTM_F_FIB_MATCH = 0x2000;
 const NLM_F_REPLACE = 0x100;
 const IFLA_LINKINFO = 18;
@@ -38,6 +43,8 @@ const FOREVER = 0xffff_ffff;
 const { EACCES, EADDRNOTAVAIL, ENODEV, EOPNOTSUPP } = constants.errno;
 /** IPv6 is disabled on the interface, or in the kernel. */
 const NO_IPV6: readonly number[] = [EACCES, EOPNOTSUPP];
+/** The kernel's own route to the prefix of an IPv6 address has 256. */
+const blackholeMetric = 1;
 
 interface Answer {
   readonly errno: number;
@@ -53,6 +60,8 @@ export class SignalLink {
   readonly #name: string;
   readonly #socket: NetlinkSocket;
   readonly #writer = new MessageWriter(0);
+  /** The IPv6 prefixes with a lifetime that were added, and not removed since. */
+  readonly #leases = new Set<string>();
   #index = 0;
 
   constructor(name: string, options: { readonly namespace?: string } = {}) {
@@ -83,11 +92,15 @@ export class SignalLink {
    * Adds an address, or renews it. No socket takes it as its source.
    *
    * @param prefix `ADDRESS/BITS`. One of IPv6 is skipped if IPv6 is disabled.
-   * @param lifetimeSeconds The kernel removes it afterwards; null: never.
+   * @param lifetimeSeconds The kernel removes it afterwards; null: never. An IPv6 prefix with a lifetime also gets a permanent blackhole route.
    */
   async add(prefix: string, lifetimeSeconds: number | null): Promise<void> {
     const isIpv6 = prefix.includes(':');
     const valid = lifetimeSeconds ?? FOREVER;
+    if (isIpv6 && lifetimeSeconds !== null && !this.#leases.has(prefix)) {
+      await this.#writeBlackhole(prefix);
+      this.#leases.add(prefix);
+    }
     this.#beginAddress(RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, prefix);
     this.#writer.attributeBytes(IFA_CACHEINFO, words(isIpv6 ? 0 : valid, valid, 0, 0), 16);
     const { errno } = await this.#send();
@@ -96,6 +109,7 @@ export class SignalLink {
 
   /** An address that is not there is no error. */
   async remove(prefix: string): Promise<void> {
+    this.#leases.delete(prefix);
     this.#beginAddress(RTM_DELADDR, 0, prefix);
     const { errno } = await this.#send();
     if (errno === EADDRNOTAVAIL || (prefix.includes(':') && NO_IPV6.includes(errno))) return;
@@ -114,6 +128,22 @@ export class SignalLink {
 
   close(): void {
     this.#socket.close();
+  }
+
+  /**
+   * When an IPv6 address with a lifetime ends, the kernel keeps the route to its prefix for up to 30 s. FRR 10.3 resolves next hops
+   * through that route, so the signal would stay on. FRR prefers this blackhole to that route, and a present address to both.
+   * It ignores a route to the prefix of a present address, so the blackhole is written before the address, for each new lease.
+   */
+  async #writeBlackhole(prefix: string): Promise<void> {
+    const [address, bits] = ipaddr.parseCIDR(prefix);
+    const bytes = Uint8Array.from(address.toByteArray());
+    const kind = RT_TABLE_MAIN | (RTPROT_BOOT << 8) | (RTN_BLACKHOLE << 24);
+    this.#begin(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, words(AF_INET6 | (bits << 8), kind, 0));
+    this.#writer.attributeBytes(RTA_DST, bytes, bytes.length);
+    this.#writer.attributeBytes(RTA_PRIORITY, words(blackholeMetric), 4);
+    const { errno } = await this.#send();
+    if (!NO_IPV6.includes(errno)) check(`add a blackhole route for ${prefix}`, errno);
   }
 
   #create(kind: string): Promise<Answer> {

@@ -31,12 +31,25 @@ it('the kernel removes an address that is not renewed, and keeps a permanent one
   expect(addresses()).toBeNull();
 });
 
+it('after an IPv6 lease, the best route to its prefix is a blackhole; during it, the next hop can be used', async () => {
+  const lease = LEASED[1];
+  await link.raise();
+  await link.add(lease, 60);
+  await link.add(lease, 60);
+  namespace.run('ip -6 route add fd09::/64 via fd72::2 dev signal0');
+  await link.remove(lease);
+  expect(namespace.run('ip -6 route show fd72::/126')).toMatch(
+    /^blackhole fd72::\/126 .*metric 1 /,
+  );
+});
+
 it('sets an existing interface up, and works without IPv6', async () => {
   await link.raise();
   namespace.run('ip link set signal0 down');
-  namespace.run('sysctl -w net.ipv6.conf.signal0.disable_ipv6=1');
+  namespace.run('sysctl -w net.ipv6.conf.all.disable_ipv6=1');
   expect(await link.raise()).toBe(false);
   for (const prefix of KEPT) await link.add(prefix, null);
+  for (const prefix of LEASED) await link.add(prefix, 60);
   for (const prefix of LEASED) await link.remove(prefix);
   expect(addresses()).toEqual([KEPT[0]]);
   expect(namespace.run('ip link show signal0')).toContain('LOWER_UP');
