@@ -87,6 +87,9 @@ it('after a rule change, a dead port, a reboot and a power cut, each member tell
       await expectHealthy(cluster);
       await sleep(6_000);
 
+      const mastersAfterBoot: string[] = [];
+      for (const it of cluster.firewalls)
+        it.on('virtualAddress', (present) => present && mastersAfterBoot.push(it.id));
       const powerMs = await outageOf(
         cluster,
         () => cutPower(cluster),
@@ -96,7 +99,8 @@ it('after a rule change, a dead port, a reboot and a power cut, each member tell
         },
       );
       await expectHealthy(cluster);
-      expectBound(await expectEvent(fw1, /after a boot/), powerMs, 6_000);
+      const lastTakeover = new RegExp(`${cluster.holder.id} took the traffic after a boot`);
+      expectBound(await expectEvent(fw1, lastTakeover), powerMs, 6_000);
 
       const text = await fw1.raftwall.command(['events', '--since', since]);
       console.log(text, await fw2.raftwall.command(['failovers', '--since', since]));
@@ -111,6 +115,10 @@ it('after a rule change, a dead port, a reboot and a power cut, each member tell
       expect(of('problem')).toEqual(
         like(/^eth0 of fw1 does not reach its network.*Resolved after/),
       );
+      // Firewalls that boot together can both become MASTER. The loser may be active for a moment.
+      const loser = mastersAfterBoot.find((id) => id !== cluster.holder.id);
+      const briefTakeover = new RegExp(`^${loser} took the traffic after a boot`);
+      const hasBriefTakeover = of('failover').some((it) => briefTakeover.test(it));
       expect(of('rules', 'failover', 'start')).toEqual(
         like(
           /^The rules changed in iptables filter: 1 added, 0 removed/,
@@ -119,7 +127,8 @@ it('after a rule change, a dead port, a reboot and a power cut, each member tell
           /^fw2 booted.*after a clean stop\.$/,
           /^fw\d booted.*started\.$/,
           /^fw\d booted.*started\.$/,
-          /took the traffic after a boot/,
+          ...(hasBriefTakeover ? [briefTakeover] : []),
+          lastTakeover,
         ),
       );
       expect(of('stop').sort()).toEqual(
