@@ -65,13 +65,16 @@ export class Preparation {
     this.#asked = { request, prepared };
     const command: PrepareCommand = { kind: CommandKind.prepare, request, group, targets };
     await proposeRequest(command, this.#dependencies);
-    await until(clock, () => this.#rivals(group).every((id) => prepared.has(id)), {
+    const isPrepared = (id: string): boolean => prepared.has(id);
+    // A target is no rival while it is not ready, as for a moment after the active node's start. It still answers.
+    const awaitsTarget = (): boolean => !targets.some(isPrepared) && this.#reachesAny(targets);
+    await until(clock, () => this.#rivals(group).every(isPrepared) && !awaitsTarget(), {
       timeoutMs: this.#options.prepareMs,
     });
     const isSafe = (): boolean =>
       !groups.some(({ beacons }) => hasStaleRival(beacons.peers, clock.nowMs()));
     if (!isSafe()) await until(clock, isSafe, { timeoutMs: noticedMs });
-    return targets.filter((id) => prepared.has(id));
+    return targets.filter(isPrepared);
   }
 
   onPrepare(command: PrepareCommand, index: number): void {
@@ -117,6 +120,11 @@ export class Preparation {
         ({ id, reachable }) => reachable && (id === active || state.member(id)?.ready),
       )
       .map(({ id }) => id);
+  }
+
+  #reachesAny(ids: readonly string[]): boolean {
+    const { members } = this.#dependencies.consensus.status();
+    return members.some(({ id, reachable }) => reachable && ids.includes(id));
   }
 
   #activeOf(group: string): string | null {
