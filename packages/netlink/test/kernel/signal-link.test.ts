@@ -43,6 +43,16 @@ it('after an IPv6 lease, the best route to its prefix is a blackhole; during it,
   );
 });
 
+it('each new IPv6 lease writes its blackhole again', async () => {
+  const lease = LEASED[1];
+  await link.raise();
+  await link.add(lease, 60);
+  await link.remove(lease);
+  namespace.run('ip -6 route delete blackhole fd72::/126 metric 1');
+  await link.add(lease, 60);
+  expect(namespace.run('ip -6 route show fd72::/126')).toMatch(/^blackhole /);
+});
+
 it('sets an existing interface up, and works without IPv6', async () => {
   await link.raise();
   namespace.run('ip link set signal0 down');
