@@ -19,8 +19,11 @@ const MISSED = 100;
 const BURST = 20_000;
 const REFUSED = 'raftwall_apply_refused_operations_total{reason="stale-epoch"}';
 
-/** After so long its peers have let go of it, and it begins capture anew instead of sending what is late. */
-const FORGOTTEN_MS = 2_000;
+/**
+ * A daemon that wakes still takes itself for the leader, and the batches that it appends to its own log are overwritten. Only a batch
+ * that it makes between hearing of the new leader and applying the new epoch can be refused. Some freezes have no such batch.
+ */
+const FREEZES_MAX = 8;
 
 /**
  * Freezes the active raftwalld in the middle of a burst of flows: some are committed, others on their way from its kernel. keepalived
@@ -49,6 +52,33 @@ async function deposed(cluster: Cluster, victim: Firewall): Promise<number> {
   });
 }
 
+/**
+ * Freezes the active raftwalld until another one is active, and checks that all members then agree and have every flow.
+ * @returns how many of its batches each member has refused
+ */
+async function wakeDeposedDaemon(cluster: Cluster): Promise<number> {
+  const victim = cluster.holder!;
+  await freezeInBurst(victim);
+  const committed = await deposed(cluster, victim);
+  expect(committed).toBeLessThan(BURST);
+  victim.raftwall.signal('SIGCONT');
+  await waitFor('it knows that another node is active', async () =>
+    (await victim.raftwall.status()).active === victim.id ? null : true,
+  );
+  victim.startKeepalived();
+  await cluster.waitReady();
+  expect(await oneWriter(cluster)).not.toBe(victim);
+  await sameActivations(cluster);
+  // Its batches are refused, and it hands those flows to the new active node instead (rule K18).
+  const burst = { source: CHURN_SOURCE };
+  for (const { namespace } of cluster.firewalls)
+    await expect.poll(async () => (await conntrackView(namespace, burst)).length).toBe(BURST);
+  await tablesAgree(cluster, burst);
+  const refused = await Promise.all(cluster.firewalls.map((it) => metricOf(it, REFUSED)));
+  expect(new Set(refused).size, `refused: ${refused}`).toBe(1);
+  return refused[0]!;
+}
+
 it('the active raftwalld is frozen for 5 s: no session is cut, and it commits what it missed', async () => {
   // With the look at the sign of life the addresses would move after some six seconds.
   await withCluster({ checksLiveness: false }, async (cluster) => {
@@ -70,31 +100,13 @@ it('the active raftwalld is frozen for 5 s: no session is cut, and it commits wh
 });
 
 it('A1 A3 the active raftwalld is frozen and deposed: what it sends when it wakes is refused on all members alike', async () => {
-  await withCluster({}, async (cluster) => {
-    const victim = cluster.holder!;
-    const beganMs = performance.now();
-    await freezeInBurst(victim);
-    const committed = await deposed(cluster, victim);
-    expect(committed).toBeLessThan(BURST);
-    const isFresh = performance.now() - beganMs < FORGOTTEN_MS;
-    victim.raftwall.signal('SIGCONT');
-    await waitFor('it knows that another node is active', async () =>
-      (await victim.raftwall.status()).active === victim.id ? null : true,
-    );
-    victim.startKeepalived();
-    await cluster.waitReady();
-    expect(await oneWriter(cluster)).not.toBe(victim);
-    await sameActivations(cluster);
-    // Its batches are refused, and it hands those flows to the new active node instead (rule K18).
-    const burst = { source: CHURN_SOURCE };
-    for (const { namespace } of cluster.firewalls)
-      await expect.poll(async () => (await conntrackView(namespace, burst)).length).toBe(BURST);
-    await tablesAgree(cluster, burst);
-    const refused = await Promise.all(cluster.firewalls.map((it) => metricOf(it, REFUSED)));
-    expect(new Set(refused).size, `refused: ${refused}`).toBe(1);
-    // A busy machine may have been too slow for anything to be late.
-    if (isFresh) expect(refused[0]).toBeGreaterThan(0);
-  });
+  let refused = 0;
+  for (let freezes = 0; freezes < FREEZES_MAX && refused === 0; freezes += 1) {
+    await withCluster({}, async (cluster) => {
+      refused = await wakeDeposedDaemon(cluster);
+    });
+  }
+  expect(refused, `refused batches in ${FREEZES_MAX} freezes`).toBeGreaterThan(0);
 });
 
 it("sessions that open while the MASTER's raftwalld is dead go on when it is back, although the VIPs have left", async () => {
