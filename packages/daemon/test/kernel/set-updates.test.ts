@@ -1,5 +1,7 @@
+import { execFileSync } from 'node:child_process';
+import { NetlinkSocket } from '@raftwall/netlink';
 import { decodeRows, encodeRows, withoutSources } from '@raftwall/replicator/sets';
-import { describe, it } from 'vitest';
+import { describe, it, vi } from 'vitest';
 import { setSite } from '../support/set-site.ts';
 import { slowdown } from '../support/slowdown.ts';
 
@@ -133,6 +135,73 @@ describe('a copy', { concurrent: slowdown === 1 }, () => {
       for (const it of [a, b]) test.expect(await listed(it)).toContain('counter packets 2 ');
     },
   );
+});
+
+/** Runs the script between the look-ups for a transaction and that transaction, if `isChosen` says so for its number and its bytes. */
+function overtakeTransactions(test, host, script, isChosen) {
+  const BATCH_BEGIN = 16;
+  const { send } = NetlinkSocket.prototype;
+  const overtaken = { count: 0 };
+  let number = 0;
+  const spy = vi.spyOn(NetlinkSocket.prototype, 'send');
+  spy.mockImplementation(function (this: NetlinkSocket, bytes, length) {
+    const isTransaction = bytes[4] === BATCH_BEGIN && bytes[5] === 0;
+    if (isTransaction) number += 1;
+    if (isTransaction && isChosen({ number, length })) {
+      execFileSync('ip', ['netns', 'exec', host.name, 'sh', '-ec', script]);
+      overtaken.count += 1;
+    }
+    send.call(this, bytes, length);
+  });
+  test.onTestFinished(() => spy.mockRestore());
+  return overtaken;
+}
+
+describe('a reload that overtakes the copy of a change', () => {
+  const wide = '10.0.0.0/24 . 1-1023 : drop';
+  const [old, next] = ['10.0.0.3 . 22 : accept', '10.0.0.4 . 22 : accept'];
+  const loadInOrder = (narrow) =>
+    load(narrow, POLICY, `}; add element inet t s { ${wide} }; table inet t {`);
+
+  // The kernel refuses the new exception twice, before the wide range is written again behind it.
+  it.for([1, 2, 3])(
+    'keeps the range around a deleted exception: attempt %i',
+    async (count, test) => {
+      const { a, b, expectBoth } = await siteWith(test, loadInOrder(old));
+      const overtaken = overtakeTransactions(
+        test,
+        b,
+        loadInOrder(next),
+        (it) => it.number === count,
+      );
+      await a.sh(loadInOrder(next));
+      await expectBoth(`${wide}, ${next}`);
+      test.expect(overtaken.count).toBe(1);
+    },
+  );
+
+  it('does not get back a range that it has removed', async (test) => {
+    const { a, b, expectBoth } = await siteWith(test, load(wide, POLICY));
+    const overtaken = overtakeTransactions(test, b, load(next, POLICY), (it) => it.number === 3);
+    await a.sh(loadInOrder(next));
+    await expectBoth(next);
+    test.expect(overtaken.count).toBe(1);
+  });
+});
+
+it('200 exceptions are deleted while another program changes the ruleset without a pause', async (test) => {
+  const exceptions = Array.from({ length: 200 }, (_, at) => `10.0.0.${at} . 22 : accept`);
+  const { a, b, expectBoth } = await siteWith(test, load(exceptions.join(', '), POLICY));
+  // A real program overtakes a transaction the more often, the longer its look-ups take.
+  const overtaken = overtakeTransactions(
+    test,
+    b,
+    'nft add table inet other; nft delete table inet other',
+    ({ length }) => length > 2_000,
+  );
+  await a.sh(load(exceptions[7], POLICY));
+  await expectBoth(exceptions[7]);
+  test.expect(overtaken.count).toBeGreaterThan(0);
 });
 
 it('an updater that declares 5,000 networks three times leaves no delisted one', async (test) => {

@@ -26,6 +26,8 @@ import { type Answer, SetSocket } from './set-socket.ts';
 
 const TABLE_HANDLE = 4;
 const SET_HANDLE = 16;
+/** NFTA_GEN_ID in an answer, and NFNL_BATCH_GENID at the start of a transaction. */
+const GENERATION = 1;
 const orderReason = 'two of its ranges cross, so the order of adding decides between their values';
 
 /** A named set or map of nftables. */
@@ -153,7 +155,8 @@ export class NftSet implements KernelSet {
     return writeElements(writes, {
       layout: this.#layout,
       lookUp: (keys) => this.#lookUp(keys),
-      transact: (it) => this.#transact(it),
+      generation: () => this.#generation(),
+      transact: (it, generation) => this.#transact(it, generation),
       list: () => {
         this.#add(this.#socket, { message: Message.getElements, flags: NLM_F_DUMP });
         return this.#byKey(this.#socket.allAnswers());
@@ -192,10 +195,17 @@ export class NftSet implements KernelSet {
     return events.filter((it) => it.family === this.#family && it.table === this.#table);
   }
 
+  #generation(): number {
+    const [answer] = this.#read(Message.getGeneration, []);
+    return attribute(answer!, GENERATION)!.readUInt32BE();
+  }
+
   /** The deletes go first: a new range may cover old ones. */
-  #transact(writes: readonly ElementWrite[]): Map<number, number> {
+  #transact(writes: readonly ElementWrite[], generation?: number): Map<number, number> {
     const [socket, layout] = [this.#socket, this.#layout];
-    socket.add({ type: Batch.begin, resource: SUBSYSTEM_NFTABLES });
+    socket.add({ type: Batch.begin, resource: SUBSYSTEM_NFTABLES }, (writer) => {
+      if (generation !== undefined) writer.attributeU32(GENERATION, generation);
+    });
     for (const [at, { key, isPresent }] of writes.entries()) {
       const head = { message: Message.deleteElements, sequence: 2 * at + 1 };
       if (isPresent) this.#add(socket, head, (writer) => writeElement(writer, layout, key, null));
