@@ -137,6 +137,14 @@ describe('a copy', { concurrent: slowdown === 1 }, () => {
   );
 });
 
+it('a copy has the timeout of its original, also if its clock is behind by too little to be corrected', async (test) => {
+  const { a, b, settle } = await siteWith(test, load('', `${PLAIN} timeout 1h;`));
+  b.engine.onMessage({ kind: 'clock', offsetMs: a.engine.offsetMs - 149 });
+  await a.sh(add(hosts(1)));
+  await settle();
+  test.expect(await listed(b)).toMatch(/^10\.0\.0\.1 expires \w+$/);
+});
+
 /** Runs the script between the look-ups for a transaction and that transaction, if `isChosen` says so for its number and its bytes. */
 function overtakeTransactions(test, host, script, isChosen) {
   const BATCH_BEGIN = 16;

@@ -25,6 +25,8 @@ const Field = {
   expressions: 11,
 } as const;
 const Flag = { rangeEnd: 1, catchAll: 2 } as const;
+/** An element may seem to have this much more time than its timeout: the firewalls' clocks are corrected only from a difference of 150 ms. */
+const clockErrorMs = 300;
 
 /** An element as the kernel lists it. The key of a range has both ends, and that of the catch-all element is empty. */
 export interface Listed {
@@ -133,7 +135,7 @@ function writeContent(
   if (Number.isFinite(expiresMs)) {
     // An expiration of less than one tick would mean the whole timeout.
     const leftMs = Math.max(20, Math.round(expiresMs - performance.now()));
-    writeMs(Field.timeout, leftMs > timeoutMs + 100 ? leftMs : timeoutMs);
+    writeMs(Field.timeout, leftMs > timeoutMs + clockErrorMs ? leftMs : timeoutMs);
     if (leftMs < timeoutMs) writeMs(Field.expiration, leftMs);
   } else if (defaultTimeoutMs > 0) writeMs(Field.timeout, 0);
 }
