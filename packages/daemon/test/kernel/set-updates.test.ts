@@ -188,6 +188,15 @@ describe('a reload that overtakes the copy of a change', () => {
     },
   );
 
+  // Without an add, nothing else makes the kernel refuse the transaction.
+  it('keeps the range around a deleted exception if nothing is added', async (test) => {
+    const { a, b, expectBoth } = await siteWith(test, loadInOrder(`${old}, ${next}`));
+    const overtaken = overtakeTransactions(test, b, loadInOrder(next), (it) => it.number === 1);
+    await a.sh(loadInOrder(next));
+    await expectBoth(`${wide}, ${next}`);
+    test.expect(overtaken.count).toBe(1);
+  });
+
   it('does not get back a range that it has removed', async (test) => {
     const { a, b, expectBoth } = await siteWith(test, load(wide, POLICY));
     const overtaken = overtakeTransactions(test, b, load(next, POLICY), (it) => it.number === 3);
