@@ -38,6 +38,11 @@ export interface KeepalivedOptions {
 const ADVERT_INTERVAL_MS = 300;
 /** The instance with the second pair of addresses. */
 const SECOND = 'VI_red';
+/**
+ * The firewalls share the host's /run, so none may use a default PID file.
+ * keepalived 2.3 locks the one for BFD while it starts, even if it has no BFD instance.
+ */
+const PID_FILES = { '--pid': 'keepalived.pid', '--vrrp_pid': 'vrrp.pid', '--bfd_pid': 'bfd.pid' };
 
 type VrrpWord = 'MASTER' | 'BACKUP' | 'FAULT';
 
@@ -65,9 +70,8 @@ export class KeepalivedDaemon {
     mkdirSync(stateDirectory, { recursive: true });
     const configFile = this.configure(priority);
     this.#states = new Map();
-    const pidFiles = ['keepalived.pid', 'vrrp.pid'].map((name) => join(runDirectory, name));
     // A machine that was without power has an empty /run; the numbers in old files may be anybody's by now.
-    for (const pidFile of pidFiles) rmSync(pidFile, { force: true });
+    for (const name of Object.values(PID_FILES)) rmSync(join(runDirectory, name), { force: true });
     const child = namespace.spawn(
       'keepalived',
       [
@@ -78,9 +82,8 @@ export class KeepalivedDaemon {
         '--log-detail',
         '--use-file',
         configFile,
-      ]
-        .concat(['--pid', pidFiles[0]!])
-        .concat(['--vrrp_pid', pidFiles[1]!]),
+        ...Object.entries(PID_FILES).flatMap(([flag, name]) => [flag, join(runDirectory, name)]),
+      ],
       { stdio: ['ignore', 'pipe', 'pipe'] },
     );
     this.#process = new ManagedProcess(child, {

@@ -18,6 +18,7 @@ export async function runKeepalived(
       ...['netns', 'exec', namespace.name, 'keepalived', '--dont-fork', '--vrrp', '--no-syslog'],
       ...['--log-console', '--dump-conf', '--config-id', 'fw1', '--use-file', file],
       ...['--pid', join(directory, 'main.pid'), '--vrrp_pid', join(directory, 'vrrp.pid')],
+      ...['--bfd_pid', join(directory, 'bfd.pid')],
     ],
     {
       env: { ...process.env, TMPDIR: directory },

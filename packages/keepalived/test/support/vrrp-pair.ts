@@ -85,7 +85,7 @@ export class VrrpNode {
       'ip',
       ['netns', 'exec', this.namespace, 'keepalived', '--dont-fork', '--vrrp', '--log-console']
         .concat(['--use-file', join(this.directory, 'keepalived.conf')])
-        .concat(['--pid', pid('keepalived'), '--vrrp_pid', pid('vrrp')]),
+        .concat(['--pid', pid('keepalived'), '--vrrp_pid', pid('vrrp'), '--bfd_pid', pid('bfd')]),
       { stdio: ['ignore', 'pipe', 'pipe'] },
     );
     for (const output of [this.#keepalived.stdout!, this.#keepalived.stderr!]) {

@@ -127,7 +127,10 @@ describe('what deploy/ offers', () => {
     writeFileSync(ready, '1\n');
     const renew = () => setInterval(() => utimesSync(ready, new Date(), new Date()), 200);
     let renewal = renew();
-    const pidFiles = ['--pid', join(directory, 'k.pid'), '--vrrp_pid', join(directory, 'v.pid')];
+    const pidFiles = ['pid', 'vrrp_pid', 'bfd_pid'].flatMap((it) => [
+      `--${it}`,
+      join(directory, it),
+    ]);
     const options = ['--dont-fork', '--vrrp', '--log-console', '--use-file', file, ...pidFiles];
     machine.spawn('keepalived', options, { stdio: 'ignore' });
     await addressBecomes(true);

@@ -185,6 +185,24 @@ it('the verdict stays red when raftwalld dies beside a keepalived that has disab
     expect(await health()).toMatch(/may lose sessions.*does not run the script/);
   }));
 
+it('the firewalls of a lab do not share the PID file for BFD', () => {
+  // Without an instance, keepalived holds the lock only for a moment, and a collision is rare.
+  const bfdInstance = `bfd_instance uplink {\n  neighbor_ip ${plan.virtualRight}\n}\n`;
+  const ownSetup = () => ({
+    cluster: {},
+    boot: () => Promise.resolve(),
+    keepalivedConf: () => bfdInstance + existingFile,
+  });
+  return withMachines({ firewalls: 2, ownSetup }, async (cluster) => {
+    const [fw1, fw2] = [cluster.firewall('fw1'), cluster.firewall('fw2')];
+    fw1.startKeepalived();
+    await fw1.keepalived.waitForState('MASTER');
+    fw2.startKeepalived();
+    await fw2.keepalived.waitForState('BACKUP');
+    expect(fw1.keepalived.running).toBe(true);
+  });
+});
+
 it('doctor warns of fast failover without CAP_SYS_RESOURCE, where a reload leaves keepalived no CPU time', () =>
   withMachines({ firewalls: 2 }, async (cluster) => {
     const fw1 = new Machine(cluster, 1);
