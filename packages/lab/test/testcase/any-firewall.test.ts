@@ -153,7 +153,10 @@ it.each(['fw1', 'fw2'])(
       expect(await cluster.waitActive()).toBe(fw1);
       await route(cluster, fw1, fw2);
       const sessions = await open(cluster);
-      expect(await metricOf(fw2, 'raftwall_asymmetric_fetched_flows_total')).toBeGreaterThan(53);
+      // The data path's thread passes its counts on in batches.
+      await expect
+        .poll(() => metricOf(fw2, 'raftwall_asymmetric_fetched_flows_total'))
+        .toBeGreaterThan(53);
       for (const firewall of cluster.firewalls) {
         expect(await firewall.invalidCounters()).toMatchObject({ forward: 0 });
       }
