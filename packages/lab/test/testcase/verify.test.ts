@@ -49,13 +49,16 @@ async function breakFrom({ raftwall, directory }: Firewall): Promise<void> {
 const conntrack = ({ namespace }: Firewall, line: string): Promise<string> =>
   namespace.exec('conntrack', line.split(' '));
 
-/** Changes a kernel behind the back of its daemon: a flow goes, if it has not gone already, another gets a mark. */
+const seeded = (sport: number): string => `-s ${SEEDED_SOURCE} -p tcp --sport ${sport}`;
+const isDeleted = async (firewall: Firewall): Promise<boolean> =>
+  (await conntrack(firewall, `-L ${seeded(DELETED)}`)).trim() === '';
+const isMarked = async (firewall: Firewall): Promise<boolean> =>
+  (await conntrack(firewall, `-L ${seeded(MARKED)}`)).includes('mark=7');
+
+/** Deletes one flow and marks another. It skips what is already done, because conntrack fails if it changes nothing. */
 async function spoilKernel(firewall: Firewall): Promise<void> {
-  const deleted = `-s ${SEEDED_SOURCE} -p tcp --sport ${DELETED}`;
-  if ((await conntrack(firewall, `-L ${deleted}`)).trim() !== '') {
-    await conntrack(firewall, `-D ${deleted}`);
-  }
-  await conntrack(firewall, `-U -s ${SEEDED_SOURCE} -p tcp --sport ${MARKED} --mark 7`);
+  if (!(await isDeleted(firewall))) await conntrack(firewall, `-D ${seeded(DELETED)}`);
+  if (!(await isMarked(firewall))) await conntrack(firewall, `-U ${seeded(MARKED)} --mark 7`);
 }
 
 /** A flow that no table has. */
@@ -70,14 +73,8 @@ async function verifySpoilt(victim: Firewall, asked: Firewall): Promise<Report> 
   for (;;) {
     await spoilKernel(victim);
     const report = await verify(asked);
-    if (await isSpoilt(victim)) return report;
+    if ((await isDeleted(victim)) && (await isMarked(victim))) return report;
   }
-}
-
-async function isSpoilt(firewall: Firewall): Promise<boolean> {
-  const listed = (sport: number): Promise<string> =>
-    conntrack(firewall, `-L -s ${SEEDED_SOURCE} -p tcp --sport ${sport}`);
-  return (await listed(DELETED)).trim() === '' && (await listed(MARKED)).includes('mark=7');
 }
 
 const faultsIn = (directory: string): string => join(directory, 'faults.json');
