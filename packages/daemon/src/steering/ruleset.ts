@@ -9,6 +9,7 @@ import {
   steeringEtherType,
 } from '@raftwall/replicator';
 import { block, type Chain, forAny, type IpFamily, ofFamily } from './nft-text.ts';
+import { noRouteChains, noRouteSets } from './no-route-rules.ts';
 import { returnCheck, routedBeside, watchChains, watchSets, type Zones } from './watch-rules.ts';
 
 export interface RulesetInputs extends SteeringRules {
@@ -61,6 +62,7 @@ export function rulesetOf(inputs: RulesetInputs): Ruleset {
     ...inputs.links.flatMap(({ index }, link) => (index === 0 ? [] : linkChains(inputs, link))),
     ...watched.flatMap((it) => watchChains(it, zonesOf(inputs))),
     ...returnChains(inputs, watched),
+    ...families.flatMap(({ name }) => noRouteChains(name, namesOf(inputs.links))),
   ];
   // `fwd` keeps an interface's index, so an interface that was created again needs new rules.
   const stamp = createHash('sha256')
@@ -75,12 +77,16 @@ export function rulesetOf(inputs: RulesetInputs): Ruleset {
   const tableText = (family: string, head: readonly string[]): string => {
     const table = `table ${family} ${STEERING_TABLE}`;
     const own = chains.filter((it) => (it.family ?? 'netdev') === family).map(chainText);
-    return `${table}\ndelete ${table}\n${own.length === 0 ? '' : block(table, [...head, ...own])}\n`;
+    return `${table}\ndelete ${table}\n${block(table, [...head, ...own])}\n`;
   };
   const script = (owners: readonly number[], flags: readonly string[]): string => {
     const sets = inputs.peers.map(({ slot }) => bucketSet(slot, owners));
     const ipTables = families.map(({ name }) =>
-      tableText(name, [...flags, ...(watched.includes(name) ? watchSets(name) : [])]),
+      tableText(name, [
+        ...flags,
+        ...noRouteSets(),
+        ...(watched.includes(name) ? watchSets(name) : []),
+      ]),
     );
     return tableText('netdev', [...flags, ...sets]) + ipTables.join('');
   };

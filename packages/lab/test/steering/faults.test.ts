@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { plan, waitOwners } from '../../src/index.ts';
 import { activeOf, without } from '../routed/routed-sessions.ts';
 import { clientOf } from '../support/admin-client.ts';
+import { unreachableErrors } from '../support/many-hosts.ts';
 import { servers, withSteeredSite } from './steered-site.ts';
 
 const targets = servers.map((host) => ({ host, port: plan.arrivalsPort }));
@@ -52,7 +53,6 @@ it.each([
 );
 
 const sets = [{ ipset: 'banned' }];
-const SYN_RETRANSMISSION_MS = 1_000;
 
 it('a firewall gives up its buckets while it lacks a path, a carrier, its routes or a set, and when it stops', () =>
   withSteeredSite({ firewalls: 3, mode: 'sync', sections: { routing: {}, sets } }, async (site) => {
@@ -82,12 +82,10 @@ it('a firewall gives up its buckets while it lacks a path, a carrier, its routes
 
     const bgp = (verb) =>
       fw3.namespace.exec('iptables', `${verb} INPUT -i eth0 -j DROP`.split(' '));
-    // Handshakes that the last move has interrupted must not run into this fault.
-    await sleep(SYN_RETRANSMISSION_MS);
+    const errorsBefore = await unreachableErrors(site.hosts.a);
     await bgp('-I');
-    await waitOwners(cluster, without(all, fw3));
-    const movedAtMs = Date.now();
     await expectOut(fw3, 'fw3 gives up its buckets: it has no route', () => bgp('-D'));
+    expect(await unreachableErrors(site.hosts.a), 'refused SYNs').toBe(errorsBefore);
 
     await expect.poll(() => ipset(fw3, 'destroy banned')).toBe('');
     await expectOut(fw3, 'fw3 gives up its buckets: the set', () =>
@@ -96,14 +94,5 @@ it('a firewall gives up its buckets while it lacks a path, a carrier, its routes
 
     expect(await fw2.stopDaemon()).toBe(0);
     await expectOut(fw2, 'fw2', () => fw2.startRaftwall());
-
-    // Until its buckets have moved, a firewall without a route refuses a SYN with an ICMP error.
-    // In a lab that error usually arrives during connect(), so Linux ignores it and retransmits.
-    // The buckets must have moved before that retransmission.
-    const foundNoRoute = ({ failure, begunAtMs }) =>
-      failure === 'ENETUNREACH' &&
-      begunAtMs > movedAtMs - SYN_RETRANSMISSION_MS &&
-      begunAtMs <= movedAtMs;
-    const { dead, unopened } = await arrivals.settle();
-    expect([dead, unopened.filter((it) => !foundNoRoute(it))]).toEqual([[], []]);
+    expect(await arrivals.settle()).toMatchObject({ dead: [], unopened: [] });
   }));

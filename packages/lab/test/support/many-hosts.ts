@@ -16,6 +16,12 @@ export async function serveOn(host: Namespace, all: readonly string[]) {
   await trafficOf(host)('serve', all);
 }
 
+/** Linux counts an ICMP error also when it ignores it, as it does during connect(). */
+export async function unreachableErrors(host: Namespace) {
+  const { kernel } = JSON.parse(await host.exec('nstat', ['-j', '-a', '-s', '-z']));
+  return kernel.IcmpInDestUnreachs + kernel.Icmp6InDestUnreachs;
+}
+
 export async function retransmissions(...hosts: Namespace[]) {
   const texts = await Promise.all(hosts.map((it) => it.exec('nstat', ['-j', '-a', '-s', '-z'])));
   return texts.reduce((sum, it) => sum + JSON.parse(it).kernel.TcpRetransSegs, 0);
