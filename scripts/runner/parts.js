@@ -97,7 +97,7 @@ export const longParts = {
   ],
   faults: [
     { name: 'lab', alone: ['mistakes'] },
-    { name: 'faults' },
+    { name: 'matrix', projects: ['faults'] },
     { name: 'failover', alone: ['planned', 'modes', 'sync'] },
     { name: 'reach', tools: ['routing-daemons'], alone: ['broken-master'] },
     { name: 'restore', tools: ['routing-daemons'] },
@@ -108,7 +108,7 @@ export const longParts = {
     { name: 'kernel', projects: kernelProjects, alone: ['arrival-budget', 'held-traffic'] },
   ],
   sites: [
-    { name: 'sites' },
+    { name: 'catalogue', projects: ['sites'] },
     {
       name: 'steering',
       tools: ['routing-daemons', 'real-clients'],

@@ -36,8 +36,17 @@ describe('the parts of the tests', () => {
   });
 
   it('each part of release 0.4.0 still runs under its name', () => {
-    for (const name of PARTS_OF_0_4_0.split(/\s+/))
-      expect(suitesNamed(name, longParts).map((suite) => suite.name)).toContain(name);
+    // These two are now the names of larger parts.
+    const renamed = { faults: 'matrix', sites: 'catalogue' };
+    for (const name of PARTS_OF_0_4_0.split(/\s+/)) {
+      const suites = suitesNamed(name, longParts).map((suite) => suite.name);
+      expect(suites).toContain(renamed[name] ?? name);
+    }
+  });
+
+  it('each suite can be run alone by its name', () => {
+    for (const { name } of Object.values(longParts).flat())
+      expect(suitesNamed(name, longParts).map((suite) => suite.name)).toEqual([name]);
   });
 
   it('the nightly workflow runs every long part', () => {
