@@ -23,6 +23,10 @@ Options, after "--":
 
 /** @throws {Error} For an unknown option or part. */
 function readArguments() {
+  // npm turns an option before "--" into a variable. Ignoring it could start a run of hours.
+  const takenByNpm = ['list', 'fresh', 'nightly'].find((it) => process.env[`npm_config_${it}`]);
+  if (takenByNpm) throw new Error(`npm did not pass --${takenByNpm} on. Write it after "--".`);
+
   const flag = /** @type {const} */ ({ type: 'boolean', default: false });
   const { values, positionals } = parseArgs({
     options: { long: flag, nightly: flag, fresh: flag, list: flag, help: { ...flag, short: 'h' } },
@@ -83,6 +87,7 @@ async function test({ parts, long, nightly, fresh }) {
     print: console.log,
   });
 
+  if (stop.signal.aborted) console.log('\nThe run was interrupted.');
   const machine = `${availableParallelism()} cores of ${cpus()[0]?.model}`;
   console.log(`\n${revision.title}: ${Math.round(results.seconds)} s after setup, on ${machine}`);
   console.log(`Results and logs: ${relative(root, directory)}`);
