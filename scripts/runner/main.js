@@ -23,13 +23,14 @@ Options, after "--":
 
 /** @throws {Error} For an unknown option or part. */
 function readArguments() {
+  const flag = /** @type {const} */ ({ type: 'boolean', default: false });
+  const afterDashes = { list: flag, fresh: flag, nightly: flag };
   // npm turns an option before "--" into a variable. Ignoring it could start a run of hours.
-  const takenByNpm = ['list', 'fresh', 'nightly'].find((it) => process.env[`npm_config_${it}`]);
+  const takenByNpm = Object.keys(afterDashes).find((it) => process.env[`npm_config_${it}`]);
   if (takenByNpm) throw new Error(`npm did not pass --${takenByNpm} on. Write it after "--".`);
 
-  const flag = /** @type {const} */ ({ type: 'boolean', default: false });
   const { values, positionals } = parseArgs({
-    options: { long: flag, nightly: flag, fresh: flag, list: flag, help: { ...flag, short: 'h' } },
+    options: { ...afterDashes, long: flag, help: { ...flag, short: 'h' } },
     allowPositionals: true,
   });
   const long = values.long || values.nightly;

@@ -10,17 +10,22 @@ const ROOT = join(import.meta.dirname, '..', '..');
 it.each(['test', 'test:long'])('in npm run %s, the runner is the child of npm', (script) => {
   const cwd = mkdtempSync(join(tmpdir(), 'raftwall-npm-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  copyFileSync(join(ROOT, 'package.json'), join(cwd, 'package.json'));
-  mkdirSync(join(cwd, 'scripts'));
-  writeFileSync(join(cwd, 'scripts/test.sh'), 'cat /proc/$PPID/comm');
+  mkdirSync(join(cwd, 'scripts/runner'), { recursive: true });
+  for (const file of ['package.json', 'scripts/test.sh', 'scripts/checkout.sh'])
+    copyFileSync(join(ROOT, file), join(cwd, file));
+  writeFileSync(
+    join(cwd, 'scripts/runner/main.js'),
+    `import { readFileSync } from 'node:fs';
+    console.log(readFileSync('/proc/' + process.ppid + '/comm', 'utf8'));`,
+  );
 
   const parent = execFileSync('npm', ['run', '--silent', script], { cwd, encoding: 'utf8' });
   expect(parent).toMatch(/^npm/);
 });
 
-it('an option that npm has taken for itself is refused', () => {
-  const args = ['run', '--silent', 'test:long', '--fresh', '--', '--list'];
+it.each(['--list', '--fresh', '--nightly'])('%s is refused if npm has taken it', (option) => {
+  const args = ['run', '--silent', 'test:long', option, '--', '--list'];
   const { status, stdout, stderr } = spawnSync('npm', args, { cwd: ROOT, encoding: 'utf8' });
   expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
-  expect(stderr).toContain('npm did not pass --fresh on. Write it after "--".');
+  expect(stderr).toContain(`npm did not pass ${option} on. Write it after "--".`);
 });
