@@ -1,4 +1,5 @@
-/** @import { TestCase, TestModule } from 'vitest/node' */
+/** @import { RunnerTaskResultPack } from 'vitest' */
+/** @import { TestCase, TestModule, Vitest } from 'vitest/node' */
 
 /**
  * @typedef {object} FileResult
@@ -18,17 +19,32 @@ const MESSAGE_LENGTH_MAX = 200;
 /** A reporter for vitest, which passes each file's result to the runner. */
 // biome-ignore lint/style/noDefaultExport: vitest loads the default export.
 export default class ResultReporter {
+  /** @type {Vitest | undefined} */
+  #vitest;
+
+  /** @param {Vitest} vitest */
+  onInit(vitest) {
+    this.#vitest = vitest;
+  }
+
   /**
    * A failure is reported at once, so that it also counts in a file that is interrupted.
-   * @param {TestCase} test
+   * `onTestCaseResult` is too late for that: vitest often holds it back until the next test ends.
+   * @param {RunnerTaskResultPack[]} updates
    */
+  onTaskUpdate(updates) {
+    for (const [id, result] of updates) {
+      const test = this.#vitest?.state.getReportedEntityById(id);
+      if (test?.type === 'test' && result?.state === 'fail') report(test.module);
+    }
+  }
+
+  /** @param {TestCase} test */
   onTestCaseResult(test) {
     const { state, errors } = test.result();
     const isSlow = (test.diagnostic()?.duration ?? 0) > SLOW_MS;
     if (state === 'passed' && isSlow) process.stdout.write(`ok ${test.fullName}\n`);
-    if (state !== 'failed') return;
-    process.stdout.write(`FAIL ${test.fullName}: ${errors[0]?.stack}\n`);
-    report(test.module);
+    if (state === 'failed') process.stdout.write(`FAIL ${test.fullName}: ${errors[0]?.stack}\n`);
   }
 
   /** @param {TestModule} module */

@@ -46,10 +46,18 @@ const run = (jobs, more = {}) =>
 
 it('an interrupted run goes on with the unfinished files, and never retries a failure', async () => {
   const waits = "it('waits', () => fs.existsSync('resumed') || new Promise(() => {}));";
+  // Like a lab test, it fails more than 100 ms after vitest's last update. An earlier failure can be held back.
+  // The update for the test's start is sent during the first pause.
+  const failsOnce = `import { setTimeout as sleep } from 'node:timers/promises';
+    it('fails once', async () => {
+      await sleep(150);
+      await sleep(150);
+      fs.statSync('resumed');
+    });`;
   const jobs = [
     jobOf({
       good: "it('passes', () => {}); it.skip('is left out');",
-      flaky: `it('fails once', () => fs.statSync('resumed')); ${waits}`,
+      flaky: `${failsOnce} ${waits}`,
       slow: waits,
     }),
   ];
