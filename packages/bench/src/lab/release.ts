@@ -1,2 +1,2 @@
 /** The side `release`. */
-export const release = { version: '0.4.0', commit: '8b71ab8' } as const;
+export const release = { version: '0.5.0', commit: '5c33146' } as const;

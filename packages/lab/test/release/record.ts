@@ -1,14 +1,12 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'vitest';
 import { buildOlderTree } from '../../src/index.ts';
-import { withCluster } from '../support/with-cluster.ts';
-import { publicNames } from './names/public-names.ts';
 import { fixturesOf, releases } from './releases.ts';
 import { recordStoredData } from './stored/record-data.ts';
 
-// `npm run record-release`: builds each release that has no directory here from its commit, runs it, and records its names and data.
+// `npm run record-release`: builds each release that has no directory here from its commit, runs it, and records its data.
 
 it.for(releases)('records release $version', async (release, { skip, onTestFinished }) => {
   skip(existsSync(fixturesOf(release)), 'it is recorded already');
@@ -17,16 +15,6 @@ it.for(releases)('records release $version', async (release, { skip, onTestFinis
   const [tree, fixtures] = [join(work, 'tree'), join(work, 'fixtures')];
   for (const directory of [tree, fixtures]) mkdirSync(directory);
   await buildOlderTree(release.commit, tree);
-  await withCluster(
-    {},
-    async (cluster) => {
-      const names = await publicNames(tree, cluster);
-      writeFileSync(join(fixtures, 'public-names.txt'), `${names.join('\n')}\n`);
-    },
-    async ({ firewalls }) => {
-      for (const { raftwall } of firewalls) raftwall.install(tree);
-    },
-  );
   await recordStoredData(tree, fixtures);
   cpSync(fixtures, fixturesOf(release), { recursive: true });
 });

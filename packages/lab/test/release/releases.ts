@@ -12,9 +12,10 @@ export const releases: readonly Release[] = [
   { version: '0.2.0', commit: '2f5b4e206e399c8c90fe6da03e551b38dce4e594' },
   { version: '0.3.0', commit: '252fc33a50c1b87a70e47f9c145bb24e0c061ca9' },
   { version: '0.4.0', commit: '8b71ab8eb499fbc4eaa659eaf530f3885b7c07f0' },
+  { version: '0.5.0', commit: '5c33146a637954981bc5b43ccb6be23a7eb7989e' },
 ];
 
-/** The directory of a release's recorded names and data. */
+/** The directory of a release's recorded data. */
 export function fixturesOf({ version }: Release): string {
   return join(import.meta.dirname, version);
 }
