@@ -12,7 +12,7 @@ it('every recorded public name still exists', async () => {
   const released = lists.flatMap((list) => readFileSync(list, 'utf8').trimEnd().split('\n'));
   let present = new Set<string>();
   await withCluster({}, async (cluster) => {
-    present = new Set(await publicNames(ROOT, cluster, released));
+    present = new Set(await publicNames(ROOT, cluster));
   });
   const missing = released.filter((name) => !present.has(name));
   expect(missing, 'Released names are missing. Restore them, or keep them as aliases').toEqual([]);

@@ -1,6 +1,5 @@
 import type { Cluster } from '../../../src/index.ts';
 import { apiNames } from './api-names.ts';
-import { exportNames } from './export-names.ts';
 import { outputNames } from './output-names.ts';
 import { commandNames, configNames, metricNames } from './program-names.ts';
 
@@ -8,13 +7,8 @@ import { commandNames, configNames, metricNames } from './program-names.ts';
  * The names that outside programs may use, sorted. Each is a line that begins with its kind.
  * @param tree a built checkout
  * @param cluster three firewalls that run its programs
- * @param wanted the released names, when the result is compared with them; see {@link exportNames}
  */
-export async function publicNames(
-  tree: string,
-  cluster: Cluster,
-  wanted: readonly string[] = [],
-): Promise<string[]> {
+export async function publicNames(tree: string, cluster: Cluster): Promise<string[]> {
   const { raftwall } = await cluster.waitActive();
   const names = [
     ...apiNames(JSON.parse(await raftwall.read('/openapi.json'))),
@@ -22,7 +16,6 @@ export async function publicNames(
     ...(await outputNames(cluster)),
     ...(await commandNames(tree)),
     ...(await configNames(tree)),
-    ...exportNames(tree, wanted),
   ];
   return [...new Set(names)].sort();
 }
