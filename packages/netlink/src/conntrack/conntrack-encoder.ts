@@ -24,13 +24,22 @@ import {
   CtaTuple,
 } from './ctnetlink-protocol.ts';
 import { inverseL4, l4Shape } from './l4-word.ts';
-import { mappedDestinationPort, mappedSourcePort, Nat, natOf } from './nat-mapping.ts';
+import {
+  mappedDestinationPort,
+  mappedSourcePort,
+  Nat,
+  natOf,
+  replyL4WithSourceNat,
+} from './nat-mapping.ts';
 
 /** Which of a flow's two tuples names it in a GET or DELETE. */
 export type TupleDirection = 'original' | 'reply';
 
 const HELPER_NAME_MAX = 15;
 const LABEL_BYTES = 16;
+
+/** The broadcast address of IPv4, and a multicast address of IPv6. No packet comes from either. */
+const NO_SOURCE = new Uint8Array(16).fill(0xff);
 
 /** What a new entry's status may say; the kernel sets or ignores every other bit itself, or refuses it with EBUSY. */
 const STATUS_SETTABLE =
@@ -65,10 +74,7 @@ export function writeKey(
   writeZone(writer, entry);
 }
 
-/**
- * Everything that a new entry is made of. The reply tuple is sent as the plain inverse of the original one, and NAT as
- * exact ranges: a reply tuple that is translated already is accepted, but then no packet is translated.
- */
+/** Everything that a new entry is made of. NAT is sent as exact ranges, which the kernel applies to the request's reply tuple. */
 export function writeNewEntry(
   writer: MessageWriter,
   entry: ConntrackFields,
@@ -76,14 +82,10 @@ export function writeNewEntry(
   timeoutSeconds: number,
   liberal: boolean,
 ): void {
-  writeOriginal(writer, entry);
-  const zone = zoneDirectionOf(entry) === 2 ? entry.replyZone : -1;
-  const at = writer.openNest(Cta.tupleReply);
-  writeAddresses(writer, entry.family, entry.originalDestination, entry.originalSource);
-  writeL4(writer, entry.protocol, inverseL4(entry.protocol, entry.originalL4));
-  closeTuple(writer, at, zone);
-  writeZone(writer, entry);
   const nat = natOf(entry);
+  writeOriginal(writer, entry);
+  writeReplyBeforeNat(writer, entry, (nat & Nat.source) !== 0);
+  writeZone(writer, entry);
   // Said also of a source that stays: without it the kernel may give it another port where the reply tuple is taken.
   if (nat !== Nat.none) {
     writeNat(writer, entry, Cta.natSource, entry.replyDestination, mappedSourcePort(entry));
@@ -172,6 +174,28 @@ function writeOriginal(writer: MessageWriter, entry: ConntrackFields): void {
   const at = writer.openNest(Cta.tupleOriginal);
   writeAddresses(writer, entry.family, entry.originalSource, entry.originalDestination);
   writeL4(writer, entry.protocol, entry.originalL4);
+  closeTuple(writer, at, zone);
+}
+
+/**
+ * The kernel translates a flow's packets only if the NAT ranges have changed its reply tuple. So the request must not have the final one.
+ *
+ * Before it applies SNAT, the kernel searches all entries with the source that this tuple shows (`find_appropriate_src`). One socket can have
+ * thousands of flows with random NAT ports, and each create would walk them all. So the tuple shows a source that no entry has.
+ */
+function writeReplyBeforeNat(
+  writer: MessageWriter,
+  entry: ConntrackFields,
+  hasSourceNat: boolean,
+): void {
+  const zone = zoneDirectionOf(entry) === 2 ? entry.replyZone : -1;
+  const source = hasSourceNat ? NO_SOURCE : entry.originalSource;
+  const l4 = hasSourceNat
+    ? replyL4WithSourceNat(entry)
+    : inverseL4(entry.protocol, entry.originalL4);
+  const at = writer.openNest(Cta.tupleReply);
+  writeAddresses(writer, entry.family, entry.originalDestination, source);
+  writeL4(writer, entry.protocol, l4);
   closeTuple(writer, at, zone);
 }
 

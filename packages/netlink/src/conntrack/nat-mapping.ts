@@ -38,6 +38,12 @@ export function mappedDestinationPort(entry: ConntrackFields): number {
   return entry.replyL4 >>> 16;
 }
 
+/** The L4 word of the reply tuple with the flow's SNAT, and without its DNAT. */
+export function replyL4WithSourceNat(entry: ConntrackFields): number {
+  if (l4Shape(entry.protocol) !== 'ports') return entry.replyL4;
+  return ((entry.originalL4 << 16) | mappedSourcePort(entry)) >>> 0;
+}
+
 function sameAddress(a: Uint8Array, b: Uint8Array): boolean {
   for (let index = 0; index < 16; index++) {
     if (a[index] !== b[index]) return false;

@@ -74,7 +74,56 @@ const cases = [
     answer: { address: 'fd02::77', port: 5557 },
     translated: ConntrackStatus.sourceNat,
   },
+  {
+    name: 'SNAT of the address alone',
+    family: 'ipv4' as const,
+    rules: chains('ip', 'oifname "out" udp dport 7000 snat to 10.2.0.77', ''),
+    ask: ['udp-ask', 'udp4', '4004', '10.2.0.2', '7000'],
+    answer: { address: '10.2.0.77', port: 4004 },
+    translated: ConntrackStatus.sourceNat,
+  },
+  {
+    name: 'SNAT of the port alone',
+    family: 'ipv4' as const,
+    rules: chains('ip', 'oifname "out" udp dport 7000 snat to :5558', ''),
+    ask: ['udp-ask', 'udp4', '4005', '10.2.0.2', '7000'],
+    answer: { address: '10.1.0.2', port: 5558 },
+    translated: ConntrackStatus.sourceNat,
+  },
+  {
+    name: 'SNAT and DNAT over IPv6',
+    family: 'ipv6' as const,
+    rules: chains(
+      'ip6',
+      'oifname "out" udp dport 7006 snat to [fd02::77]:5559',
+      'ip6 daddr 2001:db8::5 udp dport 53 dnat to [fd02::2]:7006',
+    ),
+    ask: ['udp-ask', 'udp6', '4006', '2001:db8::5', '53'],
+    answer: { address: 'fd02::77', port: 5559 },
+    translated: ConntrackStatus.sourceNat | ConntrackStatus.destinationNat,
+  },
 ];
+
+const pings = [
+  ['IPv4', '10.2.0.2', '10.2.0.77', 'ip', 'snat to 10.2.0.77', ''],
+  ['IPv6', 'fd02::2', 'fd02::77', 'ip6', 'snat to fd02::77', ''],
+  ['IPv4, with another id', '10.2.0.2', '10.2.0.77', 'ip', 'snat to 10.2.0.77 fully-random', ''],
+  ['IPv6, with another id', 'fd02::2', 'fd02::77', 'ip6', 'snat to fd02::77 fully-random', ''],
+  [
+    'IPv4, with another id alone',
+    '10.2.0.2',
+    '10.1.0.2',
+    'ip',
+    'snat to 10.1.0.2 fully-random',
+    '',
+  ],
+  [
+    'IPv4, with another id and DNAT',
+    ...['203.0.113.5', '10.2.0.77', 'ip', 'snat to 10.2.0.77 fully-random'],
+    'ip daddr 203.0.113.5 dnat to 10.2.0.2',
+  ],
+];
+const natBits = ConntrackStatus.sourceNat | ConntrackStatus.destinationNat;
 
 describe('a translated flow that packets made, injected into a kernel without the rule', () => {
   it('keeps an established, translated TCP connection alive, with strict tracking in the router', async () => {
@@ -121,26 +170,31 @@ describe('a translated flow that packets made, injected into a kernel without th
     router.nft('delete table inet strict');
   });
 
-  it.each([
-    ['IPv4', '10.2.0.2', '10.2.0.77', 'ip', 'icmp type echo-request snat to 10.2.0.77'],
-    ['IPv6', 'fd02::2', 'fd02::77', 'ip6', 'icmpv6 type echo-request snat to fd02::77'],
-  ])('translates echo requests over %s', async (_, host, mapped, table, rule) => {
+  it.each(pings)('translates echo requests over %s', async (_, host, mapped, table, snat, dnat) => {
     const { router, client } = net;
     router.run('ip addr replace 10.2.0.77/24 dev out');
     router.run('ip -6 addr replace fd02::77/64 dev out nodad');
-    router.nft(chains(table, `oifname "out" ${rule}`, ''));
+    router.nft(
+      chains(
+        table,
+        `oifname "out" ${table === 'ip' ? 'icmp' : 'icmpv6'} type echo-request ${snat}`,
+        dnat,
+      ),
+    );
     expect(ping(client.path, host, 900)).toBe(true);
     const isPing = ({ protocol, originalL4 }: ConntrackEntry): boolean =>
       (protocol === Protocol.icmp || protocol === Protocol.icmpv6) && originalL4 >>> 16 === 900;
     const entry = (await kernel.dump()).find(isPing)!;
     expect(formatAddress(entry.family, entry.replyDestination)).toBe(mapped);
     await kernel.run((batch) => batch.delete(entry));
-    router.nft(`flush chain ${table} nat post`);
+    router.nft(`flush table ${table} nat`);
     expect(await kernel.one((batch) => batch.create(entry))).toBe(0);
     expect(ping(client.path, host, 900)).toBe(true);
     const found = (await kernel.dump()).filter(isPing);
     expect(found).toHaveLength(1);
-    expect(found[0]!.replyDestination).toEqual(entry.replyDestination);
+    const { replySource, replyDestination, replyL4 } = entry;
+    expect(found[0]).toMatchObject({ replySource, replyDestination, replyL4 });
+    expect(found[0]!.status & natBits).toBe(entry.status & natBits);
     await kernel.run((batch) => batch.delete(entry));
     router.nft(`delete table ${table} nat`);
   });
@@ -179,6 +233,7 @@ describe('a translated flow that packets made, injected into a kernel without th
 
     expect(await kernel.one((batch) => batch.create(entry))).toBe(0);
     expect(row()).toEqual(real);
+    expect((await kernel.get(entry))!.status & natBits).toBe(variant.translated);
     expect(await client.ask(...variant.ask)).toEqual([variant.answer]);
     expect(row()).toHaveLength(1);
 
