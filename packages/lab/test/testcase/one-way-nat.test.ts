@@ -67,3 +67,26 @@ it('P6 they outlive their timeout in a large table, which is not dumped for them
       expect(flows.filter((it) => it.timeoutSeconds > 0)).toHaveLength(sourcePorts.length);
     });
   }));
+
+it('P6 slow streams with a short timeout keep their NAT ports, and a mark of 0.3 s before the crash', () => {
+  const sysctls = { 'net.netfilter.nf_conntrack_udp_timeout': 12 };
+  return withCluster({ firewalls: 2, rules: { extra }, sysctls }, async (cluster) => {
+    const active = await cluster.waitActive();
+    await seedCluster(cluster, 80_000);
+    const natPorts = await openStreams(cluster);
+    const before = await natPorts();
+    await sleep(8_000);
+    expect(await natPorts()).toEqual(before);
+    await sleep(8_000);
+    const rule = '-t mangle -A PREROUTING -p udp -j CONNMARK --set-mark 7';
+    await active.namespace.exec('iptables', rule.split(' '));
+    expect(await natPorts()).toEqual(before);
+    await sleep(300);
+    await active.powerLoss();
+    await cluster.waitTakeover(active);
+    const { namespace } = cluster.firewall('fw2');
+    expect(await natPorts(), 'after the crash').toEqual(before);
+    const marked = await namespace.exec('conntrack', ['-L', '-p', 'udp', '--mark', '7']);
+    expect(marked.match(/dport=514 /g)).toHaveLength(sourcePorts.length);
+  });
+});

@@ -50,6 +50,11 @@ export class Admission {
     return this.#hasShown(flow) && this.passes(flow);
   }
 
+  /** Whether a flow that nobody answers is admitted, now that a later packet has shown that it lasts. */
+  isAdmittedOneWay(flow: FlowFields): boolean {
+    return this.admitsUnreplied && !handshakeProtocols.has(flow.protocol) && this.passes(flow);
+  }
+
   /** Such a flow is admitted with its first reply, whatever the status and TCP state that others need. */
   isSync(flow: FlowFields): boolean {
     return this.rules.hasSync && this.rules.of(flow).mode === 'sync' && this.#passesMarks(flow);

@@ -163,7 +163,7 @@ export class LocalEvents {
       if (!this.#isRestarted(known, entry)) return this.#onUpdate(known, entry, group);
       newEntries.set(hash, Note.partial, context.nowMs);
     }
-    if (!this.#isDue(entry, group)) {
+    if (!this.#isDue(entry, group, isLaterPacket)) {
       if (entry.attributes & specialAttributes) newEntries.set(hash, Note.partial, context.nowMs);
       return 0;
     }
@@ -196,10 +196,11 @@ export class LocalEvents {
   }
 
   /** On the active node, capture decides about the others. */
-  #isDue(entry: FlowFields, group: number): boolean {
+  #isDue(entry: FlowFields, group: number, isLaterPacket: boolean): boolean {
     const { admission } = this.#context;
     const { mode, isTableFull } = this.#context.role(group);
-    if (isTableFull || !admission.isAdmitted(entry)) return false;
+    const isOneWay = isLaterPacket && !isReplied(entry) && admission.isAdmittedOneWay(entry);
+    if (isTableFull || !(isOneWay || admission.isAdmitted(entry))) return false;
     if (mode !== 'active' || admission.rules.of(entry).mode !== 'delayed') return true;
     // It has restarted an entry, so the other firewalls would take it for the earlier connection.
     if (isHalfOpenTcp(entry) && entry.status & ConntrackStatus.assured) return true;

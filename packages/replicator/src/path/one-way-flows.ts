@@ -16,8 +16,8 @@ interface Cohort {
 
 const cohortMs = 250;
 const cohortBytesMax = 256 * 1024;
-/** A flow is looked up at these ages. A resync finds those with longer pauses, and those beyond the limit. */
-const agesMs = [3_000, 6_000];
+/** A flow is looked up at these ages. By the last, one without a later packet has expired. A resync finds those beyond the limit. */
+const agesMs = [3_000, 6_000, 12_000, 20_000, 32_000];
 const lookupsMax = 250;
 /** Less than this may come from rounding. */
 const movedSecondsMin = 1.5;
@@ -36,11 +36,10 @@ export class OneWayFlows {
   }
 
   get dueMs(): number {
-    const [first, second] = this.#lines;
-    return Math.min(
-      (first![0]?.sinceMs ?? Infinity) + agesMs[0]!,
-      (second![0]?.sinceMs ?? Infinity) + agesMs[1]!,
-    );
+    let dueMs = Infinity;
+    for (let at = 0; at < agesMs.length; at += 1)
+      dueMs = Math.min(dueMs, (this.#lines[at]![0]?.sinceMs ?? Infinity) + agesMs[at]!);
+    return dueMs;
   }
 
   onNew(key: FlowKeyProbe, entry: FlowFields): void {

@@ -8,7 +8,6 @@ import { entryDifference } from '../../flows/flow-difference.ts';
 import { sameKey } from '../../flows/flow-place.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isClosedTcp, isReplied } from '../../flows/tcp-tracking.ts';
-import { handshakeProtocols } from '../../path/admission.ts';
 import { isEstablishedTcp, isTimed } from '../../path/hold.ts';
 import { Reason } from '../../path/plan-facts.ts';
 import type { KernelEntryCursor } from '../../ports.ts';
@@ -160,8 +159,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     if (expires && !closedDeadlines.hasMoved(this.key, clock.nowMs(), entry.timeoutSeconds))
       return false;
     if (admission.isAdmitted(entry)) return true;
-    if (!admission.admitsUnreplied || !admission.passes(entry)) return false;
-    if (handshakeProtocols.has(entry.protocol)) return false;
+    if (!admission.isAdmittedOneWay(entry)) return false;
     return deadlines.hasMoved(this.key, clock.nowMs(), entry.timeoutSeconds);
   }
 
