@@ -7,6 +7,7 @@ import { down } from './down.ts';
 import { idle } from './idle.ts';
 import { large } from './large.ts';
 import { lone } from './lone.ts';
+import { oneSource } from './one-source.ts';
 import { mix, packets } from './packets.ts';
 import { paths } from './paths.ts';
 import { pause } from './pause.ts';
@@ -27,6 +28,7 @@ export const benchmarks: readonly Benchmark[] = [
   delay,
   rate,
   burst,
+  oneSource,
   wrk,
   connect,
   down,
