@@ -98,7 +98,7 @@ export const longParts = {
   faults: [
     { name: 'lab', alone: ['mistakes'] },
     { name: 'matrix', projects: ['faults'] },
-    { name: 'failover', alone: ['planned', 'modes', 'sync'] },
+    { name: 'failover', alone: ['planned', 'modes', 'sync', 'busy-host'] },
     { name: 'reach', tools: ['routing-daemons'], alone: ['broken-master'] },
     { name: 'restore', tools: ['routing-daemons'] },
     { name: 'ended' },

@@ -272,8 +272,7 @@ export interface ReadinessOptions {
   readonly askIntervalMs: number;
   /** Without contact to a quorum for so long a node is not ready any more (rule V2), and activates anew later (rule V5). */
   readonly quorumLostMs: number;
-  /** A kernel that is more entries than this behind the commit index, and for longer than that, is not ready (rule V2). */
-  readonly lagEntriesMax: number;
+  /** A standby is not ready while a change of the table has been waiting for its kernel for so long (rule V2). */
   readonly lagMsMax: number;
   /** A node that is not ready for so long logs the reason. */
   readonly deadlineMs: number;
@@ -284,8 +283,7 @@ export interface ReadinessOptions {
 export const readinessDefaults: ReadinessOptions = {
   askIntervalMs: 100,
   quorumLostMs: 3_000,
-  lagEntriesMax: 10_000,
-  lagMsMax: 1_000,
+  lagMsMax: 3_000,
   deadlineMs: 15_000,
   signOfLifeMs: 500,
 };

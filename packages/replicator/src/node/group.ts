@@ -418,6 +418,7 @@ export class TrafficGroup {
       log: state,
       appliedIndex: this.#context.appliedIndex(),
       kernelIndex: this.applier.kernelIndex,
+      waitingSinceMs: this.applier.waitingSinceMs,
       replayedUntil: this.#context.replayedUntil(),
       isTableEmpty: table.size === 0,
       missingHooks: hooksWatch.lack,

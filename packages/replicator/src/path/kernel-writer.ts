@@ -10,7 +10,7 @@ import type { PathContext } from './context.ts';
 import type { FlowBatch } from './flow-batch.ts';
 import type { LocalEvents } from './local-events.ts';
 import { recordsMax, Verdict } from './peer-message.ts';
-import { pendingMax } from './pending-records.ts';
+import { type Pending, pendingMax } from './pending-records.ts';
 import { type Command, plan } from './plan.ts';
 import { Reason, type Role } from './plan-facts.ts';
 import { establish, learn } from './plan-record.ts';
@@ -18,9 +18,12 @@ import { RecordReader, RecordWriter } from './record-list.ts';
 import { namesOfRefused, refusedAttributes } from './refused-attributes.ts';
 import { Room } from './room.ts';
 import { Write } from './write.ts';
+import { inWriteOrder } from './write-order.ts';
 import { finishRecord, finishRow } from './write-results.ts';
 
 const triesMax = 4;
+/** The thread reads no message while it writes. A healthy kernel takes thousands of entries in this time. */
+const turnMs = 50;
 /** The entry is not as it was expected to be. */
 const surprises: ReadonlySet<number> = new Set([Errno.eexist, Errno.enoent, Errno.ebusy]);
 
@@ -29,6 +32,8 @@ const surprises: ReadonlySet<number> = new Set([Errno.eexist, Errno.enoent, Errn
  * undo what a packet has just done. The writer therefore reads the events after each batch, and plans again for the entries that had one.
  */
 export class KernelWriter {
+  /** The last turn has ended before all records were written. */
+  hasBacklog = false;
   readonly #context: PathContext;
   readonly #batch: FlowBatch;
   readonly #local: LocalEvents;
@@ -55,31 +60,53 @@ export class KernelWriter {
       this.#raced.set(hash, copyOfFlow(entry));
   }
 
-  /** Writes the records that wait. */
+  /** Writes the records that wait, for one turn. Those that are left become the backlog, which newer records overtake. */
   async writeRecords(): Promise<void> {
-    const { records, feed } = this.#context;
-    if (!this.#context.options.applier.writesKernel) records.unwritten.clear();
-    const waiting = [...records.unwritten];
-    for (let start = 0; start < waiting.length; start += recordsMax) {
-      const page = waiting.slice(start, start + recordsMax);
-      try {
-        await this.#write(page.map((record, at) => this.#pooled(at).ofRecord(record)));
-      } catch {
-        feed.counts.failedSends += 1;
-        for (const record of page) if (record.entry === 'present') record.entry = 'missing';
-      }
-      for (const record of page) records.unwritten.delete(record);
-    }
+    const { records, options, ports } = this.#context;
+    if (!options.applier.writesKernel) records.unwritten.clear();
+    const waiting = inWriteOrder(records.unwritten);
+    const endMs = ports.clock.nowMs() + turnMs;
+    let start = 0;
+    for (; start < waiting.length && ports.clock.nowMs() < endMs; start += recordsMax)
+      await this.#writePage(waiting.slice(start, start + recordsMax));
+    this.hasBacklog = start < waiting.length;
+    for (const record of waiting.slice(start)) record.isBacklog = !record.isRemoved;
   }
 
   /** @returns a `Verdict` or a negative errno for each */
   async writeRows(rows: Uint8Array): Promise<Int32Array> {
     const page = this.#reader.reset(rows);
+    if (this.hasBacklog) await this.#writeBacklogOf(page);
     const writes = Array.from({ length: page.count }, (_, at) => this.#pooled(at).reset(page, at));
     // A row that finds no capacity makes the node not ready, so the count must be current.
     this.#room.countedAtMs = Number.NEGATIVE_INFINITY;
     await this.#write(writes);
     return new Int32Array(writes.map(({ verdict }) => verdict));
+  }
+
+  /** The planner leaves a row alone if its key has a record. So the row counts as written only if that record is. */
+  async #writeBacklogOf(rows: RecordReader): Promise<void> {
+    const due = new Set<Pending>();
+    for (let at = 0; at < rows.count; at += 1) {
+      const record = this.#context.records.find(this.#key.set(rows.seek(at).flow));
+      if (record?.isBacklog) due.add(record);
+    }
+    const waiting = [...due];
+    while (waiting.length > 0) await this.#writePage(waiting.splice(0, recordsMax));
+  }
+
+  async #writePage(page: readonly Pending[]): Promise<void> {
+    const { records, feed } = this.#context;
+    try {
+      await this.#write(page.map((record, at) => this.#pooled(at).ofRecord(record)));
+    } catch {
+      feed.counts.failedSends += 1;
+      for (const record of page) if (record.entry === 'present') record.entry = 'missing';
+    }
+    for (const record of page) {
+      records.unwritten.delete(record);
+      record.isBacklog = false;
+    }
   }
 
   #pooled(at: number): Write {

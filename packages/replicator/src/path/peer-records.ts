@@ -30,6 +30,7 @@ export class PeerRecords {
     readonly message: PathMessage;
     readonly outcomes: readonly Outcome[];
     readonly groups: readonly number[];
+    readonly dueMs: number;
   }[] = [];
   #isUrged = false;
   #urgedAtMs = Number.NEGATIVE_INFINITY;
@@ -51,14 +52,19 @@ export class PeerRecords {
       outcomes.push(this.#take(message, reader, group));
     }
     this.#isUrged ||= (message.flags & MessageFlag.urgent) !== 0;
-    this.#unanswered.push({ message, outcomes, groups });
+    this.#unanswered.push({ message, outcomes, groups, dueMs: this.#context.nowMs + repeatMs });
   }
 
-  /** Call it when the records are written. */
+  /** Call it after each turn of the writer. A message with a record in the backlog waits for it, but at most `repeatMs`. */
   answer(): void {
     if (this.#isUrged) this.#context.feed.urge();
     this.#isUrged = false;
-    for (const { message, outcomes, groups } of this.#unanswered.splice(0)) {
+    for (const unanswered of this.#unanswered.splice(0)) {
+      const { message, outcomes, groups } = unanswered;
+      if (outcomes.some(isInBacklog) && this.#context.nowMs < unanswered.dueMs) {
+        this.#unanswered.push(unanswered);
+        continue;
+      }
       if (message.id === 0) {
         if (outcomes.some(needsRow))
           this.alarm.set(Math.max(this.#context.nowMs, this.#urgedAtMs + copiedWindowMs));
@@ -172,6 +178,10 @@ export class PeerRecords {
 
 function verdictOf(outcome: Outcome): number {
   return typeof outcome === 'number' ? outcome : outcome.verdict;
+}
+
+function isInBacklog(outcome: Outcome): boolean {
+  return typeof outcome !== 'number' && outcome.isBacklog;
 }
 
 /** This kernel gets the flow only from the log, so the active node should commit soon. */

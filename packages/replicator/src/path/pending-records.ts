@@ -44,6 +44,8 @@ export class Pending {
   isLocal = false;
   /** It waits in `YoungConnections`. */
   isYoung = false;
+  /** It is unwritten, and the writer has had no time for it in an earlier turn. */
+  isBacklog = false;
   /** Of the last write, here or for a held reply. */
   verdict: number = Verdict.later;
   /** The last epoch whose active node has got the connection, and the last that has got all of the record. */
@@ -190,6 +192,7 @@ export class PendingRecords {
     record.older = record.newer = this.#byCell[record.cell] = undefined;
     this.#free.push(record.cell);
     record.cell = -1;
+    record.isBacklog = false;
     this.unwritten.delete(record);
     this.unsent.delete(record);
   }

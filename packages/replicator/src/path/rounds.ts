@@ -7,7 +7,7 @@ import {
 } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import { type KernelEventCursor, KernelEventKind, type LookupBy } from '../ports.ts';
-import { Alarm, readEvents } from '../tasks.ts';
+import { Alarm, pause, readEvents } from '../tasks.ts';
 import { Arrivals } from './arrivals.ts';
 import { PathEvent } from './channel.ts';
 import { Commits } from './commits.ts';
@@ -266,6 +266,8 @@ export class Rounds {
       this.peerRecords.answer();
       this.#sync?.check();
       this.#flush();
+      // Messages of the other firewalls arrive only while the thread waits.
+      if (this.#writer.hasBacklog && records.unwritten.size > 0) await pause(ports.clock, 0);
     }
     this.#isRunning = false;
   }

@@ -113,7 +113,13 @@ export function obstacleOf(
   if (state.injection === 'blocked' && !facts.isTableEmpty) {
     return { reason: 'no-active-node', text: 'no heartbeat from an active node since startup' };
   }
-  return impairmentOf(facts) ?? pathFaultOf(state, facts);
+  return impairmentOf(facts) ?? pathFaultOf(state, facts) ?? lagOf(options, facts);
+}
+
+function lagOf({ readiness }: RoleOptions, { nowMs, waitingSinceMs }: Facts): NotReady | null {
+  if (nowMs < waitingSinceMs + readiness.lagMsMax) return null;
+  const text = `its kernel is more than ${readiness.lagMsMax / 1_000} s behind the replicated flows`;
+  return { reason: 'catching-up', text };
 }
 
 /** A MASTER stays ready until it has a better standby. */

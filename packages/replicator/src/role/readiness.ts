@@ -62,13 +62,9 @@ function isBehind(turn: Turn, policy: ModePolicy): boolean {
 
 /** Readiness is sticky: a short election or a short lag does not move the VIPs. */
 function isSpoiled({ options, state, facts, time }: Turn): boolean {
-  const { lagEntriesMax, lagMsMax } = options.readiness;
-  const isReady = state.readiness.name === 'ready';
-  const lags = facts.cluster.commitIndex - facts.kernelIndex > lagEntriesMax;
-  state.laggingSinceMs = time.since(isReady && lags, state.laggingSinceMs);
-  if (!isReady) return false;
+  if (state.readiness.name !== 'ready') return false;
   const isImpaired = (impairmentOf(facts) ?? pathFaultOf(state, facts)) !== null;
-  return isImpaired || time.hasPassed(state.laggingSinceMs + lagMsMax);
+  return isImpaired || time.hasPassed(facts.waitingSinceMs + options.readiness.lagMsMax);
 }
 
 function nextReadiness(turn: Turn, policy: ModePolicy): Readiness | null {

@@ -155,7 +155,6 @@ export interface RoleState {
   leaderSinceMs: number;
   leaseEndMs: number;
   backupSinceMs: number;
-  laggingSinceMs: number;
   /** The kernel has every flow of the table that it has capacity for. */
   inSyncSinceMs: number;
   /** No node is active. Time without a quorum does not count. */
@@ -223,6 +222,8 @@ export interface Facts {
   readonly log: LogView;
   readonly appliedIndex: number;
   readonly kernelIndex: number;
+  /** Since when a change of the table has been waiting for this standby's kernel; `never` if none is. */
+  readonly waitingSinceMs: number;
   /** Entries up to this index were committed before the node started. */
   readonly replayedUntil: number;
   readonly isTableEmpty: boolean;

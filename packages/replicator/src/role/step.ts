@@ -54,7 +54,6 @@ export const initialState: Readonly<RoleState> = {
   leaderSinceMs: never,
   leaseEndMs: 0,
   backupSinceMs: never,
-  laggingSinceMs: never,
   inSyncSinceMs: never,
   vacantSinceMs: never,
   masterSinceMs: never,

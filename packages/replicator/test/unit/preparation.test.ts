@@ -95,7 +95,8 @@ describe('before addresses are moved on purpose', () => {
     await refused;
     await cluster.clock.advance(activityDefaults.handoverMs);
     expect(fw1.written.at(-1)).toBe(1);
-    expect(files(cluster)).toEqual([1, 1, 1]);
+    // The target is seconds behind by now.
+    expect(files(cluster)).toEqual([1, 0, 1]);
     expect(cluster.commands().some(({ kind }) => kind === CommandKind.handover)).toBe(false);
   });
 

@@ -5,15 +5,6 @@ import { flowOf } from '../support/flows.ts';
 
 const reasonOf = (node: FakeNode): string | null => node.replicator.groups[0]!.notReadyReason;
 
-/** The log is so far ahead of the kernel. */
-function leadBy(node: FakeNode, entries: number): void {
-  const status = node.status.bind(node);
-  node.status = () => {
-    const known = status();
-    return { ...known, commitIndex: known.appliedIndex + entries };
-  };
-}
-
 describe('V2 ready is sticky', () => {
   it('V2 ready is sticky: elections and a quorum that is gone for less than three seconds do not end it', async () => {
     const cluster = await activeCluster();
@@ -32,23 +23,6 @@ describe('V2 ready is sticky', () => {
     fw2.catchUp();
     await cluster.clock.advance(500);
     expect(fw2.trackFile).toBe(1);
-  });
-
-  it('V2 ready is sticky: a second of lag beyond 10,000 entries ends it, less of either does not', async () => {
-    const cluster = await activeCluster();
-    const fw2 = cluster.node('fw2');
-    // The log of the test lets the node ask anew at once, so the fall itself is what counts.
-    let falls = 0;
-    fw2.replicator.events.onEvent(({ message }) => {
-      falls += Number(message === 'not ready');
-    });
-    leadBy(fw2, readinessDefaults.lagEntriesMax);
-    await cluster.clock.advance(5_000);
-    leadBy(fw2, readinessDefaults.lagEntriesMax + 1);
-    await cluster.clock.advance(readinessDefaults.lagMsMax - 200);
-    expect(falls).toBe(0);
-    await cluster.clock.advance(400);
-    expect(falls).toBe(1);
   });
 
   it("V2 ready is sticky: another node's activation ends it on a node whose kernel is not level", async () => {

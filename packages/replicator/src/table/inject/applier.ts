@@ -18,6 +18,9 @@ import { EndQueue, RowQueue } from './row-queues.ts';
 /** Why a row that has not changed needs the planner. */
 type Finding = 'dumped' | 'movedHere' | 'expiring' | 'movedAway';
 
+/** After so many rows with a finding, the log's changes have their turn again. */
+const findingsPerTurn = 5_000;
+
 /** Sends rows to the data path's planner in order, and knows how far this kernel has followed the log. It chooses no command. */
 export class Applier {
   readonly hold: Hold;
@@ -33,7 +36,10 @@ export class Applier {
   /** An operator's deletes, which a MASTER follows too. */
   readonly #revokedEnds: EndQueue;
   readonly #retries: RetryQueue;
-  readonly #rows: Record<Finding | 'changed' | 'related', RowQueue>;
+  readonly #changed: RowQueue;
+  /** The kernel refuses a related flow before its master. */
+  readonly #related: RowQueue;
+  readonly #findings: Record<Finding, RowQueue>;
   readonly #probe = new FlowKeyProbe();
   #mode: InjectionMode = 'blocked';
   #modeChanges = 0;
@@ -41,6 +47,9 @@ export class Applier {
   #waiters: (() => void)[] = [];
   #appliedIndex = 0;
   #kernelIndex = 0;
+  /** When the oldest change was queued: of those that wait for the next turn, and of those that are being sent. */
+  #queuedAtMs = Number.POSITIVE_INFINITY;
+  #sentQueuedAtMs = Number.POSITIVE_INFINITY;
 
   constructor(context: TableContext) {
     const mode = (): InjectionMode => this.#mode;
@@ -55,11 +64,10 @@ export class Applier {
     this.expectations = new ExpectationInjector(shared);
     this.ends = new EndQueue(shared, 'standby');
     this.#revokedEnds = new EndQueue(shared, 'addOnly');
-    // In the order in which they are sent. Stale windows drop packets, and the kernel refuses a related flow before its master.
-    this.#rows = {
+    this.#changed = queue(Reason.changed);
+    this.#related = queue(Reason.changed);
+    this.#findings = {
       movedAway: queue(Reason.movedAway),
-      changed: queue(Reason.changed),
-      related: queue(Reason.changed),
       dumped: queue(Reason.dumped),
       movedHere: queue(Reason.movedHere),
       expiring: queue(Reason.expiring),
@@ -78,8 +86,18 @@ export class Applier {
 
   /** Flows that wait for the kernel. */
   get queued(): number {
-    const others = this.expectations.count + this.#dueEnds.count;
-    return Object.values(this.#rows).reduce((sum, { count }) => sum + count, others);
+    return Object.values(this.#findings).reduce((sum, { count }) => sum + count, this.#changes);
+  }
+
+  /** Since when a change of the table has been waiting for this standby's kernel. Infinite if none is. */
+  get waitingSinceMs(): number {
+    if (this.#mode !== 'standby') return Number.POSITIVE_INFINITY;
+    return Math.min(this.#queuedAtMs, this.#sentQueuedAtMs);
+  }
+
+  get #changes(): number {
+    const rows = this.#changed.count + this.#related.count;
+    return rows + this.#dueEnds.count + this.expectations.count;
   }
 
   get #dueEnds(): EndQueue {
@@ -144,7 +162,7 @@ export class Applier {
 
   note(finding: Finding, slot: number): void {
     if (finding !== 'movedAway' || this.#context.options.applier.excusesWindows)
-      this.#push(this.#rows[finding], slot);
+      this.#push(this.#findings[finding], slot);
   }
 
   /** The table has no row for this flow. @param reason from `Reason.closed` to `Reason.extra` */
@@ -172,8 +190,7 @@ export class Applier {
   #enqueue(slot: number): void {
     const { table } = this.#context;
     if (table.localFlags(slot) & SlotFlag.queued) return;
-    const queue =
-      table.attributes(slot) & FlowAttribute.master ? this.#rows.related : this.#rows.changed;
+    const queue = table.attributes(slot) & FlowAttribute.master ? this.#related : this.#changed;
     if (this.#push(queue, slot)) changeFlags(table, slot, SlotFlag.queued);
   }
 
@@ -194,7 +211,8 @@ export class Applier {
   }
 
   #dropRows(): void {
-    for (const queue of Object.values(this.#rows)) queue.drop();
+    for (const queue of [this.#changed, this.#related, ...Object.values(this.#findings)])
+      queue.drop();
   }
 
   #checkIdle(): void {
@@ -212,6 +230,8 @@ export class Applier {
   }
 
   #run(): void {
+    if (this.#queuedAtMs === Number.POSITIVE_INFINITY && this.#changes > 0)
+      this.#queuedAtMs = this.#context.clock.nowMs();
     if (this.#isRunning) return;
     this.#isRunning = true;
     // The rest of the commit is queued first, and the data path gets the commit before its rows.
@@ -223,18 +243,42 @@ export class Applier {
         this.#context.dispatch({ kind: 'poll' });
       }
       this.#isRunning = false;
+      // A change of the mode may have dropped the queues.
+      this.#queuedAtMs = Number.POSITIVE_INFINITY;
       this.#checkIdle();
     });
   }
 
-  /** Takes only what waits now, so that a kernel under load catches up too. */
+  /** Takes only the findings that wait now, so that a pass ends under load too. A resync may have a million, so they are sent in turns. */
   async #runPass(): Promise<void> {
-    const [index, sendExpectations] = [this.#appliedIndex, this.expectations.take()];
-    const waiting = Object.values(this.#rows).map((queue) => [queue, queue.count] as const);
-    for (const [queue, count] of waiting) {
-      if (queue === this.#rows.changed) await this.#send(this.#dueEnds, this.#dueEnds.count);
-      if (queue === this.#rows.related) await sendExpectations();
+    const left = new Map(Object.values(this.#findings).map((queue) => [queue, queue.count]));
+    const sendFindings = async (queue: RowQueue): Promise<void> => {
+      const count = Math.min(left.get(queue)!, findingsPerTurn);
+      left.set(queue, left.get(queue)! - count);
       if (count > 0) await this.#send(queue, count);
+    };
+    const { movedAway, dumped, movedHere, expiring } = this.#findings;
+    do {
+      // Stale windows drop packets.
+      await sendFindings(movedAway);
+      await this.#sendChanges();
+      for (const queue of [dumped, movedHere, expiring]) await sendFindings(queue);
+    } while ([...left.values()].some((count) => count > 0));
+  }
+
+  /** Takes only the changes that wait now. */
+  async #sendChanges(): Promise<void> {
+    const [index, sendExpectations] = [this.#appliedIndex, this.expectations.take()];
+    const [changed, related] = [this.#changed.count, this.#related.count];
+    this.#sentQueuedAtMs = this.#queuedAtMs;
+    this.#queuedAtMs = Number.POSITIVE_INFINITY;
+    try {
+      await this.#send(this.#dueEnds, this.#dueEnds.count);
+      if (changed > 0) await this.#send(this.#changed, changed);
+      await sendExpectations();
+      if (related > 0) await this.#send(this.#related, related);
+    } finally {
+      this.#sentQueuedAtMs = Number.POSITIVE_INFINITY;
     }
     this.#reach(index);
   }
