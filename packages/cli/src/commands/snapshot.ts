@@ -1,8 +1,7 @@
-import { createWriteStream } from 'node:fs';
-import { lstat, rename, rm } from 'node:fs/promises';
+import { lstat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import type { BackupInfo, SnapshotDownload } from '@raftwall/admin-api/client';
+import { replaceFile } from '@raftwall/daemon/setup';
 import type { CommandContext, Run } from '../context.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
@@ -75,20 +74,11 @@ async function write(
   file: string,
   { terminal }: CommandContext,
 ): Promise<void> {
-  const draft = `${file}.part`;
   const progress = new Progress(terminal, 'saving');
-  const target = createWriteStream(draft, { mode: 0o600, flush: true });
-  const closed = new Promise<void>((resolve) => target.once('close', resolve));
   try {
-    await pipeline(
-      counted(content, (done) => progress.show(done, bytes)),
-      target,
-    );
-    await rename(draft, file);
+    const chunks = counted(content, (done) => progress.show(done, bytes));
+    await replaceFile(file, chunks, { draft: `${file}.part` });
   } catch (cause) {
-    // After an early failure the file may not have been created yet.
-    await closed;
-    await rm(draft, { force: true });
     if (!isFileError(cause)) throw cause;
     const next = 'Check that the directory exists and has free space.';
     throw new CommandError(`The backup could not be written: ${cause.message}`, next, { cause });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
 import { coalesced } from '../runtime/pacing.ts';
+import { replaceFile } from '../setup/replace-file.ts';
 
 /** This set, in this boot of the kernel, had all changes up to this log index. */
 export interface SetPosition {
@@ -37,8 +37,7 @@ export class SetPositions {
     const text = JSON.stringify([...this.#positions]);
     if (text === this.#written) return;
     try {
-      await writeFile(`${this.#file}.new`, text);
-      await rename(`${this.#file}.new`, this.#file);
+      await replaceFile(this.#file, text, { draft: `${this.#file}.new`, isSynced: false });
       this.#written = text;
     } catch {
       // The log reports a failed disk.
