@@ -113,9 +113,10 @@ class WiredNode implements RunningNode {
       fileSystem: wiring.seams.fileSystem,
       metrics: wiring.metrics.log,
     });
+    const master = await openMasterStore(this.#config.node.dataDir, wiring.logger);
     const disk: LocalDisk = await openLocalDisk(this.#config.node.dataDir, {
       log,
-      master: await openMasterStore(this.#config.node.dataDir, wiring.logger),
+      master,
       applied: () => ({ index: stateMachine.appliedIndex, term: stateMachine.appliedTerm }),
     });
     const later = {
@@ -165,7 +166,7 @@ class WiredNode implements RunningNode {
     });
     wiring.stops.push(() => checkpointer.stop());
     await shared.awaitRestore();
-    await operator.serve({ tcp, documents, shared, running: this.#running });
+    await operator.serve({ tcp, documents, shared, running: this.#running, master });
     wiring.stops.push(async () => wiring.certificates.stop());
     await wiring.certificates.start();
     this.#leave = () => member.leave();

@@ -28,15 +28,16 @@ export function simDisk(
           disk.tenures = tenures;
         }),
       pagesPath: 'saved-flows',
+      pagesError: null,
       readPages: async () => disk.savedPages,
       appendPages: async (pages) => {
         await sync();
-        disk.savedPages = [...disk.savedPages, ...pages];
+        disk.savedPages = [...disk.savedPages, ...pages.map(({ bytes }) => bytes)];
       },
       replacePages: async (pages) => {
         await sync();
         host.world.trace?.(host.id, `saves ${pages.length} pages`);
-        disk.savedPages = pages;
+        disk.savedPages = pages.map(({ bytes }) => bytes);
       },
     },
   };

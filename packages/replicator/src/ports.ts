@@ -443,6 +443,12 @@ export interface StoredTenures {
   readonly groups: TenureRecords;
 }
 
+export interface SavedPage {
+  readonly bytes: Uint8Array;
+  /** It is stored twice, because its loss would undo a delete. */
+  readonly isCopied: boolean;
+}
+
 /** Where a MASTER keeps what the log does not have. One call that writes pages runs at a time, and resolves when they are durable. */
 export interface MasterStore {
   /** As the previous run has left them. */
@@ -451,11 +457,14 @@ export interface MasterStore {
   writeTenures(tenures: StoredTenures): void;
   /** For messages. */
   readonly pagesPath: string;
-  /** It leaves out a last page that is torn. @throws {Error} If the file is damaged. */
+  /** The first write of pages that has failed, wholly or in part, since their last replacement. */
+  readonly pagesError: Error | null;
+  /** It leaves out the pages that are torn or damaged. @throws {Error} If a copied one may be among them. */
   readPages(): Promise<readonly Uint8Array[]>;
-  appendPages(pages: readonly Uint8Array[]): Promise<void>;
-  /** A crash leaves either the old pages or the new ones. */
-  replacePages(pages: readonly Uint8Array[]): Promise<void>;
+  /** @throws {Error} If a copied page is not stored. */
+  appendPages(pages: readonly SavedPage[]): Promise<void>;
+  /** A crash or a failure leaves either the old pages or the new ones. */
+  replacePages(pages: readonly SavedPage[]): Promise<void>;
 }
 
 /** A firewall's own disk and wall clock. */
@@ -472,6 +481,6 @@ export interface LocalDisk {
   wallMs(): number;
   /** The last entry that the state machine has applied. */
   applied(): LogId;
-  /** Resolves when the stamp is durable. */
-  write(stamp: Stamp): Promise<void>;
+  /** Resolves when the stamp is durable. @param isUrgent it names a new entry that may be a ban */
+  write(stamp: Stamp, isUrgent?: boolean): Promise<void>;
 }

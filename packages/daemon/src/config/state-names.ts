@@ -10,6 +10,19 @@ export const abortMarkerName = 'trial-aborted';
 export const joinMarkerName = 'joining';
 export const liveMarkerName = 'live';
 
+/** The second file, which repairs damage to the first. */
+export function copyOf(file: string): string {
+  return `${file}.copy`;
+}
+
+/** These only add to the log, and scripts for earlier releases leave them behind. The restore of a backup removes them. */
+export const sideFileNames: readonly string[] = [
+  stampName,
+  setChangesName,
+  tenureName,
+  savedFlowsName,
+].flatMap((name) => [name, copyOf(name)]);
+
 /** What a daemon keeps in its data directory; what else is there, such as the track file, is none of ours. */
 export const stateNames: readonly string[] = [
   'log',
@@ -18,22 +31,11 @@ export const stateNames: readonly string[] = [
   'peers.json',
   settingsCopyName,
   setPositionsName,
-  setChangesName,
-  stampName,
-  tenureName,
-  savedFlowsName,
+  ...sideFileNames,
   drainMarkerName,
   joinMarkerName,
   abortMarkerName,
   eventsName,
-];
-
-/** These only add to the log, and scripts for earlier releases leave them behind. The restore of a backup removes them. */
-export const sideFileNames: readonly string[] = [
-  stampName,
-  setChangesName,
-  tenureName,
-  savedFlowsName,
 ];
 
 /** A data directory that has none of these counts as empty. */

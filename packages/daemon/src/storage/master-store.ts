@@ -1,120 +1,118 @@
-import { open, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import type { Logger, MasterStore, StoredTenures, TenureRecord } from '@raftwall/replicator';
-import { savedFlowsName, tenureName } from '../config/state-names.ts';
-import { syncDirectory } from '../setup/replace-file.ts';
+import { copyOf, savedFlowsName, tenureName } from '../config/state-names.ts';
+import { readTextFile } from '../config/text-file.ts';
+import { coalesced } from '../runtime/pacing.ts';
+import { replaceFile } from '../setup/replace-file.ts';
+import { MirroredFile } from './mirrored-file.ts';
+import { hasOlderPages, readOlderPages } from './older-pages.ts';
+import { readStart } from './record-file.ts';
 
-/** Each page follows its length, and the complement of that. Otherwise a damaged length would look like a write that a power cut has torn. */
-const frameHeaderBytes = 8;
+/** Enough for ten million flows. */
+const pagesBytesMax = 512 * 1024 * 1024;
+const tenureBytesMax = 16 * 1024 * 1024;
 
 /** The files in which a MASTER keeps what the log does not have. */
 export async function openMasterStore(
   dataDir: string,
   logger: Pick<Logger, 'error' | 'warn'>,
 ): Promise<MasterStore> {
-  const tenurePath = join(dataDir, tenureName);
+  const tenurePaths = [tenureName, copyOf(tenureName)].map((name) => join(dataDir, name));
   const pagesPath = join(dataDir, savedFlowsName);
-  let newest: StoredTenures | null = null;
-  let writing = Promise.resolve();
-  const writeNewest = async (): Promise<void> => {
-    const text = `${JSON.stringify(newest)}\n`;
-    newest = null;
-    try {
-      await writeFile(`${tenurePath}.new`, text, { mode: 0o600 });
-      await rename(`${tenurePath}.new`, tenurePath);
-    } catch (err) {
-      logger.error({ err }, `Could not write ${tenurePath}`);
-      // It may name a tenure that has ended.
-      await rm(tenurePath, { force: true }).catch(() => {});
-    }
-  };
+  // Each dump would write a reserve again. That of the copy takes the deletes on a full disk.
+  const file = new MirroredFile(pagesPath, { bytesMax: pagesBytesMax, reserveBytes: 0 });
+  let newest: StoredTenures;
+  const writeNewest = coalesced(() => writeTenures(tenurePaths, newest, logger));
   return {
     pagesPath,
-    tenures: await readTenures(tenurePath, logger),
+    get pagesError() {
+      return file.error;
+    },
+    tenures: await readTenures(tenurePaths, logger),
     writeTenures: (tenures) => {
-      if (newest === null) writing = writing.then(writeNewest);
       newest = tenures;
+      void writeNewest();
     },
-    readPages: () => readPages(pagesPath),
-    appendPages: async (pages) => {
-      await writePages(pagesPath, 'a', pages);
-      await syncDirectory(dataDir);
-    },
-    replacePages: async (pages) => {
-      // The draft has a fixed name, so that power cuts leave at most one behind.
-      const draft = `${pagesPath}.new`;
-      try {
-        if (pages.length === 0) await rm(pagesPath, { force: true });
-        else await writePages(draft, 'w', pages).then(() => rename(draft, pagesPath));
-      } finally {
-        await rm(draft, { force: true });
-      }
-      await syncDirectory(dataDir);
-    },
+    readPages: () => readPages(file, pagesPath, logger),
+    appendPages: (pages) => file.append(pages),
+    replacePages: (pages) => (pages.length === 0 ? file.remove() : file.replace(pages)),
   };
 }
 
-/** The file is not synced, because it means nothing after a boot. So a power cut may leave it empty. */
-async function readTenures(
+async function readPages(
+  file: MirroredFile,
   path: string,
   logger: Pick<Logger, 'warn'>,
+): Promise<readonly Uint8Array[]> {
+  if (isOlderFile(path)) {
+    const pages = readOlderPages(readStart(path, pagesBytesMax));
+    await file.replace(pages.map((bytes) => ({ bytes, isCopied: true }))).catch(() => {});
+    return pages;
+  }
+  const { records, damage, isWhole } = file.read();
+  if (damage !== null && !isWhole) throw new Error(damage);
+  if (damage !== null) logger.warn({}, `${damage}. Saved flows may be missing, but no delete is`);
+  return records;
+}
+
+function isOlderFile(path: string): boolean {
+  try {
+    return hasOlderPages(readStart(path, 8));
+  } catch {
+    return false;
+  }
+}
+
+/** The files are not synced, because they mean nothing after a boot. */
+async function writeTenures(
+  paths: readonly string[],
+  tenures: StoredTenures,
+  logger: Pick<Logger, 'error'>,
+): Promise<void> {
+  const text = `${JSON.stringify({ ...tenures, crc32: crc32(JSON.stringify(tenures)) })}\n`;
+  try {
+    for (const path of paths)
+      await replaceFile(path, text, { draft: `${path}.new`, isSynced: false });
+  } catch (err) {
+    logger.error({ err }, `Could not write ${paths[0]}`);
+    // They may name a tenure that has ended.
+    for (const path of paths) await rm(path, { force: true }).catch(() => {});
+  }
+}
+
+/** A power cut may leave the files empty. */
+async function readTenures(
+  paths: readonly string[],
+  logger: Pick<Logger, 'warn'>,
 ): Promise<StoredTenures | null> {
-  const text = await readFile(path, 'utf8').catch(() => '');
-  if (text.replaceAll('\0', '') === '') return null;
-  const tenures = parseTenures(text);
-  if (tenures === null)
+  // An older release removes only the first file when it is outdated.
+  if (!existsSync(paths[0]!)) return null;
+  const texts = await Promise.all(
+    paths.map((it) => readTextFile(it, tenureBytesMax).catch(() => '')),
+  );
+  const tenures = texts.map(parseTenures).find((it) => it !== null) ?? null;
+  if (tenures === null && texts.join('').replaceAll('\0', '') !== '')
     logger.warn(
       {},
-      `${path} is damaged. If you have deleted flows while raftwalld was down, repeat that`,
+      `${paths[0]} is damaged. If you have deleted flows while raftwalld was down, repeat that`,
     );
   return tenures;
 }
 
+/** Release 0.5.0 wrote no checksum. */
 function parseTenures(text: string): StoredTenures | null {
   const isRecord = (it: TenureRecord | null): boolean =>
     it === null ||
     ([it.sinceIndex, it.filledIndex].every(Number.isSafeInteger) &&
       (it.vips === null || Array.isArray(it.vips)));
   try {
-    const stored = JSON.parse(text) as StoredTenures;
+    const { crc32: sum, ...stored } = JSON.parse(text) as StoredTenures & { crc32?: number };
+    if (sum !== undefined && sum !== crc32(JSON.stringify(stored))) return null;
     return Object.values(stored.groups).every(isRecord) ? stored : null;
   } catch {
     return null;
-  }
-}
-
-async function readPages(path: string): Promise<Uint8Array[]> {
-  const bytes = await readFile(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw error;
-    return Buffer.alloc(0);
-  });
-  const pages: Uint8Array[] = [];
-  let at = 0;
-  while (at + frameHeaderBytes <= bytes.length) {
-    if (bytes.readInt32BE(at) !== ~bytes.readInt32BE(at + 4))
-      throw new Error(`it is damaged at byte ${at}`);
-    const end = at + frameHeaderBytes + bytes.readUInt32BE(at);
-    if (end > bytes.length) break;
-    pages.push(bytes.subarray(at + frameHeaderBytes, end));
-    at = end;
-  }
-  // The next page must not follow a torn one.
-  if (at < bytes.length) await truncate(path, at);
-  return pages;
-}
-
-async function writePages(path: string, flag: string, pages: readonly Uint8Array[]): Promise<void> {
-  const frames = pages.flatMap((page) => {
-    const header = Buffer.alloc(frameHeaderBytes);
-    header.writeInt32BE(page.length);
-    header.writeInt32BE(~page.length, 4);
-    return [header, page];
-  });
-  const file = await open(path, flag, 0o600);
-  try {
-    await file.writeFile(Buffer.concat(frames));
-    await file.datasync();
-  } finally {
-    await file.close();
   }
 }

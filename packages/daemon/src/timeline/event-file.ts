@@ -1,34 +1,31 @@
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { crc32 } from 'node:zlib';
-import { syncDirectory } from '../setup/replace-file.ts';
+import { RecordFile } from '../storage/record-file.ts';
 import { isStoredEvent, type StoredEvent } from './stored-event.ts';
 
-const fileBytesMax = 256 * 1024;
+/** On a full disk, the reserve takes at least some 20 events. */
+const fileLimits = { bytesMax: 256 * 1024, reserveBytes: 16 * 1024 };
 /** The rest of the file is for appends, so that it is seldom written whole. */
 const keptBytesMax = 192 * 1024;
-const durably = { mode: 0o600, flush: true } as const;
+const framingBytes = 11;
 
 interface Entry {
   readonly event: StoredEvent;
   readonly bytes: number;
 }
 
-/** The events of one kind. Each line of the file has a CRC-32 and an event as JSON. The last line with an id counts. */
+/** The events of one kind. Each record of the file is an event as JSON. The last one with an id counts. */
 export class EventFile {
-  /** Lines that could not be read. A torn last line is not counted. */
-  damagedLines = 0;
-  readonly #path: string;
+  /** Why stored events were missing at the start. */
+  damage: string | null = null;
+  readonly #file: RecordFile;
   /** By id, in the order of their last change. */
   readonly #entries = new Map<string, Entry>();
   readonly #topicBytes = new Map<string, number>();
   readonly #unwritten = new Set<string>();
   #keptBytes = 0;
-  /** null if the file is missing or may be torn, so that nothing can be appended. */
-  #fileBytes: number | null = null;
+  #needsRewrite = false;
 
   constructor(path: string) {
-    this.#path = path;
+    this.#file = new RecordFile(path, fileLimits);
   }
 
   get events(): StoredEvent[] {
@@ -39,26 +36,19 @@ export class EventFile {
     return this.#entries.get(id)?.event;
   }
 
-  /** Never rejects. */
-  async load(): Promise<void> {
-    const text = await readFile(this.#path, 'utf8').catch(({ code }: NodeJS.ErrnoException) => {
-      if (code !== 'ENOENT' && code !== 'ENOTDIR') this.damagedLines += 1;
-      return '';
-    });
-    const lines = text
-      .slice(-2 * fileBytesMax)
-      .split(/[\r\n]/)
-      .map((it) => it.trim());
-    for (const [at, line] of lines.entries()) {
-      const event = eventOf(line);
-      if (event !== null) this.#keep(event, line);
-      else if (line !== '' && at < lines.length - 1) this.damagedLines += 1;
-    }
-    if (text.endsWith('\n') && this.damagedLines === 0) this.#fileBytes = Buffer.byteLength(text);
+  /** Never throws. */
+  load(): void {
+    const { records, damage } = this.#file.read();
+    const events = records.flatMap((it) => eventOf(it) ?? []);
+    for (const event of events) this.#keep(event);
+    const hasOthers = events.length < records.length;
+    this.damage =
+      damage ?? (hasOthers ? `${this.#file.path} has records that are no events` : null);
+    this.#needsRewrite = this.damage !== null;
   }
 
   put(event: StoredEvent): void {
-    this.#keep(event, lineOf(event));
+    this.#keep(event);
     this.#unwritten.add(event.id);
   }
 
@@ -68,35 +58,24 @@ export class EventFile {
     if (ids.length === 0) return;
     this.#unwritten.clear();
     try {
-      await this.#write(textOf(ids.flatMap((id) => this.get(id) ?? [])));
+      await this.#write(ids.flatMap((id) => this.get(id) ?? []));
     } catch (error) {
-      this.#fileBytes = null;
       for (const id of ids) if (this.#entries.has(id)) this.#unwritten.add(id);
       throw error;
     }
   }
 
-  async #write(added: Buffer): Promise<void> {
-    if (this.#fileBytes !== null && this.#fileBytes + added.length <= fileBytesMax) {
-      await writeFile(this.#path, added, { ...durably, flag: 'a' });
-      this.#fileBytes += added.length;
-      return;
-    }
-    // The draft has a fixed name, so that power cuts leave at most one behind.
-    const draft = `${this.#path}.new`;
-    const whole = textOf(this.events);
-    try {
-      await writeFile(draft, whole, durably);
-      await rename(draft, this.#path);
-    } finally {
-      await rm(draft, { force: true });
-    }
-    await syncDirectory(dirname(this.#path));
-    this.#fileBytes = whole.length;
+  /** An append also fails if the file is missing or at its limit. */
+  async #write(added: readonly StoredEvent[]): Promise<void> {
+    await this.#file.append(added.map(recordOf)).catch(() => {
+      this.#needsRewrite = true;
+    });
+    if (this.#needsRewrite) await this.#file.replace(this.events.map(recordOf));
+    this.#needsRewrite = false;
   }
 
-  #keep(event: StoredEvent, line: string): void {
-    const bytes = Buffer.byteLength(line) + 1;
+  #keep(event: StoredEvent): void {
+    const bytes = recordOf(event).length + framingBytes;
     this.#drop(event.id);
     this.#entries.set(event.id, { event, bytes });
     this.#count(event.topic, bytes);
@@ -129,26 +108,15 @@ export class EventFile {
   }
 }
 
-function textOf(events: readonly StoredEvent[]): Buffer {
-  return Buffer.from(events.map((it) => `${lineOf(it)}\n`).join(''));
+function recordOf(event: StoredEvent): Buffer {
+  return Buffer.from(JSON.stringify(event));
 }
 
-function lineOf(event: StoredEvent): string {
-  const json = JSON.stringify(event);
-  return `${sumOf(json)} ${json}`;
-}
-
-function eventOf(line: string): StoredEvent | null {
-  const json = line.slice(line.indexOf(' ') + 1);
-  if (!line.startsWith(sumOf(json))) return null;
+function eventOf(record: Buffer): StoredEvent | null {
   try {
-    const event: unknown = JSON.parse(json);
+    const event: unknown = JSON.parse(record.toString());
     return isStoredEvent(event) ? event : null;
   } catch {
     return null;
   }
-}
-
-function sumOf(json: string): string {
-  return crc32(json).toString(16).padStart(8, '0');
 }

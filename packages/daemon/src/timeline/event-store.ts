@@ -49,12 +49,9 @@ export class EventStore {
 
   /** Why events are missing, or would be after a restart. */
   get warnings(): string[] {
-    const damaged = kinds.filter((it) => this.#files.get(it)!.damagedLines > 0).join(', ');
+    const damaged = [...this.#files.values()].flatMap(({ damage }) => damage ?? []).join(', and ');
     const warnings: string[] = [];
-    if (damaged)
-      warnings.push(
-        `Some stored events of ${this.node} were damaged, and are missing (${damaged}).`,
-      );
+    if (damaged) warnings.push(`Some stored events of ${this.node} are missing: ${damaged}.`);
     if (this.#error !== null)
       warnings.push(
         `${this.node} cannot store its new events, so a restart would lose them: ${this.#error}`,
@@ -62,9 +59,14 @@ export class EventStore {
     return warnings;
   }
 
-  /** Never rejects. */
-  async load(): Promise<void> {
-    await Promise.all([...this.#files.values()].map((it) => it.load()));
+  /** Why new events are not on the disk. */
+  get error(): string | null {
+    return this.#error;
+  }
+
+  /** Never throws. */
+  load(): void {
+    for (const file of this.#files.values()) file.load();
     for (const warning of this.warnings) this.#logger.warn(warning);
   }
 

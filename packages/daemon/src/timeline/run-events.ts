@@ -1,9 +1,12 @@
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { durationText } from '@raftwall/admin-api/internal/client';
-import { syncDirectory } from '../setup/replace-file.ts';
+import { readTextFile } from '../config/text-file.ts';
+import { replaceFile, syncDirectory } from '../setup/replace-file.ts';
 import type { EventStore } from './event-store.ts';
 import type { StoredEvent } from './stored-event.ts';
+
+const markerBytesMax = 1_024;
 
 /** One run of the daemon. */
 export interface Run {
@@ -29,7 +32,7 @@ export class RunEvents {
 
   /** @param aliveAtMs the last time at which an earlier run is known to have worked */
   async start(run: Run, aliveAtMs: number): Promise<void> {
-    const marked = await readFile(this.#marker, 'utf8').catch(() => null);
+    const marked = await readTextFile(this.#marker, markerBytesMax).catch(() => null);
     const lastStart = this.#store.ofKind('start').at(-1);
     const lastStop = this.#store.ofKind('stop').at(-1);
     const stop =
@@ -119,7 +122,6 @@ export class RunEvents {
     const directory = dirname(this.#marker);
     if (await mkdir(directory, { mode: 0o700, recursive: true }))
       await syncDirectory(dirname(directory));
-    await writeFile(this.#marker, `${boot}\n`, { mode: 0o600, flush: true });
-    await syncDirectory(directory);
+    await replaceFile(this.#marker, `${boot}\n`, { draft: `${this.#marker}.new` });
   }
 }

@@ -4,6 +4,7 @@ import {
   Admin,
   type FlowProbe,
   HealthWatch,
+  type MasterStore,
   type PeerDocuments,
   TokenLog,
 } from '@raftwall/replicator';
@@ -29,6 +30,7 @@ import type { RunningConfig } from '../settings/running-config.ts';
 import type { SharedState } from '../settings/shared-state.ts';
 import { keepDrained } from '../storage/drain-marker.ts';
 import { ClusterTimeline } from '../timeline/cluster-timeline.ts';
+import { unsavedFiles } from './unsaved-files.ts';
 import type { Member, Wiring } from './wiring.ts';
 
 interface ClusterParts {
@@ -36,6 +38,7 @@ interface ClusterParts {
   readonly documents: PeerDocuments;
   readonly shared: SharedState;
   readonly running: RunningConfig;
+  readonly master: MasterStore;
 }
 
 /** What serves the operator: the health checks, the API and enrollment. The parts are null until `serve` has built them. */
@@ -137,7 +140,7 @@ export class OperatorParts {
     });
   }
 
-  #makeAdmin({ tcp, documents, shared, running }: ClusterParts, share: LoopShare): Admin {
+  #makeAdmin({ tcp, documents, shared, running, master }: ClusterParts, share: LoopShare): Admin {
     const { certificates, config, joinGate, logger, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
     const probe: FlowProbe = {
@@ -181,6 +184,7 @@ export class OperatorParts {
         ...findings.addTo(host.problems),
         ...shared.problems,
         ...this.refusedPeers.problems,
+        ...unsavedFiles(timeline.store, master),
       ],
     });
     const watch: HealthWatch = new HealthWatch({

@@ -46,7 +46,7 @@ export class TimelineParts {
 
   /** Call it when the data directory is locked, and before the member starts. */
   async start(member: Replicator | Witness, host: Host | null, stamp: Stamp | null): Promise<void> {
-    await this.store.load();
+    this.store.load();
     const aliveAtMs = (stamp?.saved ?? stamp?.synced)?.wallMs ?? 0;
     const boot = host === null ? await bootId() : kernelIncarnation();
     this.#problems.abandon(aliveAtMs);

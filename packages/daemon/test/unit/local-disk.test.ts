@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { openLocalDisk } from '../../src/storage/local-disk.ts';
 import { hasClockRun } from '../../src/storage/wall-clock.ts';
 
-it('the stamp outlasts a restart, and a damaged one counts as missing until the next write', async () => {
+it('the stamp outlasts a restart, and counts as missing only if its copy is damaged too', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwall-stamp-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const [file, open] = [join(directory, 'last-sync'), () => openLocalDisk(directory, {})];
@@ -15,10 +15,29 @@ it('the stamp outlasts a restart, and a damaged one counts as missing until the 
   const good = readFileSync(file, 'utf8');
   for (const damaged of ['', good.slice(0, 80), good.replace('7', '8'), '\0'.repeat(4_096)]) {
     writeFileSync(file, damaged);
+    expect((await open()).stamp).toEqual(stamp);
+    writeFileSync(`${file}.copy`, damaged);
     expect((await open()).stamp).toBeNull();
     await (await open()).write(stamp);
     expect((await open()).stamp).toEqual(stamp);
   }
+});
+
+it('the copy of the stamp follows a ban and a save at once, but not each batch of flows', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'raftwall-stamp-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const disk = await openLocalDisk(directory, {});
+  const copiedIndex = async (index, fields = {}, isUrgent = false) => {
+    await disk.write({ applied: { index, term: 1 }, synced: null, ...fields }, isUrgent);
+    writeFileSync(join(directory, 'last-sync'), 'damaged');
+    return (await openLocalDisk(directory, {})).stamp.applied.index;
+  };
+  const saved = { wallMs: 1, kernel: 'k', isWhole: true };
+  expect(await copiedIndex(1)).toBe(1);
+  expect(await copiedIndex(2)).toBe(1);
+  expect(await copiedIndex(3, {}, true)).toBe(3);
+  expect(await copiedIndex(4, { saved })).toBe(4);
+  expect(await copiedIndex(5, { saved: { ...saved, isWhole: false } })).toBe(5);
 });
 
 const nowMs = Date.UTC(2026, 5);

@@ -19,7 +19,7 @@ async function newStore() {
   };
 }
 
-const pages = (...texts) => texts.map((it) => Buffer.from(it));
+const pages = (...texts) => texts.map((it) => ({ bytes: Buffer.from(it), isCopied: false }));
 
 it('pages are appended and replaced, only the daemon can read them, and none leave no file', async () => {
   const { directory, store, read } = await newStore();
@@ -33,27 +33,6 @@ it('pages are appended and replaced, only the daemon can read them, and none lea
   expect(readdirSync(directory)).toEqual([]);
 });
 
-it('a torn last page is dropped wherever it ends, and the next one can be read', async () => {
-  const { store, read } = await newStore();
-  await store.replacePages(pages('one', 'two'));
-  const whole = readFileSync(store.pagesPath);
-  for (let length = whole.length / 2; length < whole.length; length += 1) {
-    writeFileSync(store.pagesPath, whole.subarray(0, length));
-    expect(await read()).toEqual(['one']);
-    await store.appendPages(pages('three'));
-    expect(await read()).toEqual(['one', 'three']);
-  }
-});
-
-it('a damaged length is not taken for a torn page', async () => {
-  const { store, read } = await newStore();
-  await store.replacePages(pages('one', 'two', 'three'));
-  const bytes = readFileSync(store.pagesPath);
-  bytes[12] ^= 1;
-  writeFileSync(store.pagesPath, bytes);
-  await expect(read()).rejects.toThrow('it is damaged at byte 11');
-});
-
 it('the newest tenures outlast a restart, and damaged ones count as missing', async () => {
   const { directory, open, store, warnings } = await newStore();
   const groups = { a: { sinceIndex: 3, filledIndex: 4, vips: [] }, b: null };
@@ -61,8 +40,19 @@ it('the newest tenures outlast a restart, and damaged ones count as missing', as
   store.writeTenures({ kernel: 'k', groups });
   await expect.poll(async () => (await open()).tenures).toEqual({ kernel: 'k', groups });
   for (const text of ['', '\0\0', 'null', '{}', '{"kernel":"k","groups":{"a":{"vips":7}}}']) {
-    writeFileSync(join(directory, 'tenure.json'), text);
+    for (const name of ['tenure.json', 'tenure.json.copy'])
+      writeFileSync(join(directory, name), text);
     expect((await open()).tenures).toBeNull();
   }
   expect(warnings).toEqual(Array(3).fill(expect.stringContaining('tenure.json is damaged')));
+});
+
+it('a wrong digit in the tenures is detected, and their copy counts', async () => {
+  const { directory, open, store, warnings } = await newStore();
+  const tenures = { kernel: 'k', groups: { a: { sinceIndex: 3, filledIndex: 48, vips: [] } } };
+  const file = join(directory, 'tenure.json');
+  store.writeTenures(tenures);
+  await expect.poll(() => readdirSync(directory)).toEqual(['tenure.json', 'tenure.json.copy']);
+  writeFileSync(file, readFileSync(file, 'utf8').replace('48', '08'));
+  expect([(await open()).tenures, warnings]).toEqual([tenures, []]);
 });

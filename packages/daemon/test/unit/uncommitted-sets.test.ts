@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Operation, SetMerge, setId } from '@raftwall/replicator/sets';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { ChangeFile } from '../../src/sets/uncommitted/change-file.ts';
 import { ChangeStore, saveIntervalMs } from '../../src/sets/uncommitted/change-store.ts';
 import { SavedSet } from '../../src/sets/uncommitted/saved-set.ts';
+import { MirroredFile } from '../../src/storage/mirrored-file.ts';
 
 const name = 'ipset s';
 const id = setId(name, 'hash:ip');
@@ -79,20 +79,36 @@ it('the outage counts against a timeout, but a step of the clock before it does 
 });
 
 it.each([
-  ['wrong checksum in line 1', (text) => text.replace('mark', 'park'), ['b']],
-  ['its end is missing', (text) => text.split('\n')[0], ['a']],
-  ['its end is missing', () => '', []],
-])('a damaged file is logged once, and its intact lines count: %s', async (cause, damage, keys) => {
+  ['The other file has all changes', [''], ['a', 'b']],
+  ['may be lost', ['', '.copy'], ['b']],
+])('damage is logged once, and the intact lines count: %s', async (text, suffixes, keys) => {
   const first = start();
   for (const key of ['a', 'b']) {
     first.ban(key);
     await first.tick();
   }
-  writeFileSync(path, damage(readFileSync(path, 'utf8')));
+  for (const file of suffixes.map((it) => path + it))
+    writeFileSync(file, readFileSync(file, 'utf8').replace('mark', 'park'));
   const { warn, tick } = start();
-  expect(warn.mock.calls).toEqual([[expect.stringContaining(`${path} is damaged: ${cause}.`)]]);
+  expect(warn.mock.calls).toEqual([
+    [expect.stringMatching(`${path} has a damaged record.*${text}`)],
+  ]);
   await tick();
   expect([savedKeys(), start().warn.mock.calls]).toEqual([keys, []]);
+});
+
+it('while the file cannot be replaced, as on a full disk, new bans are still saved', async () => {
+  const first = start();
+  first.ban('a');
+  await first.tick();
+  mkdirSync(`${path}.new`);
+  const { store, ban, tick } = start();
+  for (const key of ['b', 'c']) {
+    ban(key);
+    await tick();
+  }
+  expect(store.troubleOf(id)).toMatch('the disk reports');
+  expect(savedKeys()).toEqual(['a', 'b', 'c']);
 });
 
 it('a failed write is reported and repeated', async () => {
@@ -109,7 +125,7 @@ it('a failed write is reported and repeated', async () => {
 
 it('renewals are written once a minute, and at a stop', async () => {
   const { store, ban, tick } = start();
-  const append = vi.spyOn(ChangeFile.prototype, 'append');
+  const append = vi.spyOn(MirroredFile.prototype, 'append');
   for (let seconds = 0; seconds < 210; seconds += 1) {
     ban('a');
     await tick(1_000);

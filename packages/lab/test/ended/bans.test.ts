@@ -79,7 +79,7 @@ it("E6: a lone firewall's bans and unbans outlast a power cut, a restart and a r
     await boot(fw1, loadRules);
     await expectBanned(fw1, ['10.9.0.2', plan.hostA]);
     expect(readFileSync(join(fw1.directory, 'run/raftwalld.log'), 'utf8')).toContain(
-      'uncommitted-sets is damaged: wrong checksum in line 1.',
+      'uncommitted-sets has a damaged record.',
     );
 
     await boot(fw2, loadRules);

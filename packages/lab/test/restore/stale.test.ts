@@ -109,7 +109,7 @@ it.each(['last-sync', 'table', 'log'])(
       const path = join(fw1.dataDirectory, name);
       const files =
         name === 'last-sync'
-          ? [path]
+          ? [path, `${path}.copy`]
           : readdirSync(path, { recursive: true })
               .map((it) => join(path, it))
               .filter((it) => statSync(it).isFile());

@@ -134,10 +134,73 @@ it('K21 when both boot together, the preferred firewall waits for the one with t
     { priorities: { fw1: 110 } },
   ));
 
-it('K21 with a damaged page nothing is restored, because the page may have deletes', () =>
+it('K21 nothing is restored if a delete may be lost', () =>
   onLoneMaster('standby', async ({ master, on, reboot }) => {
     master.disk.savedPages.at(-1)[5] ^= 1;
     expect(await reboot()).toMatchObject({ outcome: 'failed', flows: 0 });
+    expect(on(master)).toEqual([]);
+  }));
+
+it.each([
+  ['damaged', (pages) => pages.with(-1, pages.at(-1).subarray(1))],
+  ['missing', () => []],
+])("K21 if the saved flows are %s, the peer's older table does not undo a delete", (_, damage) =>
+  onLoneMaster('standby', async ({ world, master, peer, all, on, rejoin, deleteTwo, reboot }) => {
+    deleteTwo();
+    await world.sleep(500);
+    master.disk.savedPages = damage(master.disk.savedPages);
+    await Promise.all([reboot(), peer.bootInOrder()]);
+    await rejoin();
+    const deleted = [all[0], all[3]];
+    expect([on(master, deleted), on(peer, deleted)]).toEqual([[], []]);
+  }),
+);
+
+it('K21 a lost page of a dump costs only its own flows', () =>
+  onLoneMaster('standby', async ({ master, all, on, reboot }) => {
+    master.disk.savedPages = master.disk.savedPages.toSpliced(1, 1);
+    await reboot();
+    expect(on(master).length).toBeGreaterThanOrEqual(all.length - 1);
+  }));
+
+/** @param writes of the running daemon */
+function refuse({ daemon }, ...writes) {
+  const store = daemon.member.dependencies.disk.master;
+  for (const name of writes) store[name] = () => Promise.reject(new Error('ENOSPC'));
+}
+
+it('K21 while no dump can be written, the last one and the later deletes outlast two boots', () =>
+  onLoneMaster('standby', async ({ world, master, on, open, deleteTwo, reboot }) => {
+    refuse(master, 'replacePages');
+    await open();
+    await world.sleep(5_000);
+    const left = deleteTwo();
+    await world.sleep(500);
+    master.losePower();
+    await master.bootInOrder();
+    refuse(master, 'replacePages');
+    await world.sleep(10_000);
+    expect(await reboot()).toMatchObject({ outcome: 'restored' });
+    expect(on(master)).toEqual(left);
+  }));
+
+it('K21 after a delete that could not be written, nothing is restored', () =>
+  onLoneMaster('standby', async ({ world, master, on, deleteTwo, reboot }) => {
+    refuse(master, 'replacePages', 'appendPages');
+    deleteTwo();
+    await world.sleep(500);
+    expect(await reboot()).toMatchObject({ outcome: 'failed' });
+    expect(on(master)).toEqual([]);
+  }));
+
+it('K21 flows that were too old at one boot are not restored at the next, if no dump has replaced them', () =>
+  onLoneMaster('standby', async ({ world, master, on, reboot }) => {
+    master.clockJumpMs = 901_000;
+    master.losePower();
+    await master.bootInOrder();
+    refuse(master, 'replacePages');
+    await world.sleep(10_000);
+    await reboot();
     expect(on(master)).toEqual([]);
   }));
 

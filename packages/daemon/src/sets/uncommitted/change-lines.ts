@@ -1,5 +1,5 @@
-import { crc32 } from 'node:zlib';
 import { decodeRows, encodeRows, type SetRow } from '@raftwall/replicator/sets';
+import type { MirroredRecord } from '../../storage/mirrored-file.ts';
 
 /** The state of the log when a change was saved. */
 export interface LogMark {
@@ -30,11 +30,10 @@ interface Line {
   readonly rows: string;
 }
 
-/** A damaged line loses no more changes than these. */
 const lineRowsMax = 1_000;
 
-/** Each line has a CRC-32 and JSON. @param set its id */
-export function encodeLines(set: string, changes: SavedChanges): string {
+/** Each line is JSON. @param set its id */
+export function encodeLines(set: string, changes: SavedChanges): MirroredRecord[] {
   const groups: { readonly mark: LogMark; readonly rows: Map<string, SetRow> }[] = [];
   for (const [key, { row, mark }] of changes) {
     const last = groups.at(-1);
@@ -43,23 +42,15 @@ export function encodeLines(set: string, changes: SavedChanges): string {
     else groups.push({ mark, rows: new Map([[key, row]]) });
   }
   const times = { wallMs: Date.now(), localMs: Math.round(performance.now()) };
-  const lines = groups.map(({ mark, rows }) => {
+  return groups.map(({ mark, rows }) => {
     const line: Line = { set, mark, ...times, rows: encodeRows(rows).toString('base64') };
-    const json = JSON.stringify(line);
-    return `${checksumOf(json)} ${json}\n`;
+    return { bytes: Buffer.from(JSON.stringify(line)), isCopied: true };
   });
-  return lines.join('');
 }
 
-/**
- * Applies a line to the changes, which are by the id of their set. The time since it was written is taken off the timeouts.
- *
- * @returns false if the line is damaged
- */
-export function applyLine(text: string, sets: Map<string, SavedChanges>): boolean {
-  const json = text.slice(text.indexOf(' ') + 1);
-  if (!json.startsWith('{') || !text.startsWith(`${checksumOf(json)} `)) return false;
-  const { set, mark, wallMs, localMs, rows } = JSON.parse(json) as Line;
+/** Applies a line to the changes, which are by the id of their set. The time since it was written is taken off the timeouts. */
+export function applyLine(line: Buffer, sets: Map<string, SavedChanges>): void {
+  const { set, mark, wallMs, localMs, rows } = JSON.parse(line.toString()) as Line;
   const shiftMs = performance.now() - localMs - Math.max(0, Date.now() - wallMs);
   const changes: SavedChanges = sets.get(set) ?? new Map();
   sets.set(set, changes);
@@ -68,13 +59,8 @@ export function applyLine(text: string, sets: Map<string, SavedChanges>): boolea
     const expiresMs = row.expiresMs === 0 ? 0 : row.expiresMs + shiftMs;
     if (row.tag !== withdrawn) changes.set(key, { row: { ...row, expiresMs }, mark });
   }
-  return true;
 }
 
 function isSameMark(a: LogMark, b: LogMark): boolean {
   return a.index === b.index && a.run === b.run && a.sequence === b.sequence;
-}
-
-function checksumOf(json: string): string {
-  return crc32(json).toString(16).padStart(8, '0');
 }

@@ -1,7 +1,7 @@
 import { type SetMerge, type SetTable, setId, setLimits } from '@raftwall/replicator/sets';
 import { messageOf } from '../../runtime/failure-text.ts';
-import { ChangeFile } from './change-file.ts';
-import { encodeLines, type LogMark, type SavedChanges } from './change-lines.ts';
+import { MirroredFile, type MirroredRecord } from '../../storage/mirrored-file.ts';
+import { applyLine, encodeLines, type LogMark, type SavedChanges } from './change-lines.ts';
 import { type Capacity, SavedSet } from './saved-set.ts';
 
 interface ChangingSet {
@@ -20,23 +20,27 @@ export interface ChangeSource {
   warn(message: string): void;
 }
 
-/** Call `check` this often. A write costs a page of 4 KiB, which is up to 0.9 GB a day. */
+/** Call `check` this often. A write costs a page of 4 KiB in the file and in its copy, which is up to 1.8 GB a day. */
 export const saveIntervalMs = 400;
-/** For all sets together. With the encoding and the rewrites of the file, it is about 0.6 GB a day. */
+/** For all sets together. With the encoding and the rewrites of both files, it is about 1.2 GB a day. */
 const creditBytesPerMs = 1.6;
 /** A boot without a quorum has a commit only when `last-sync` names it, so the file stays for this long. */
 const keptMs = 1_000;
 const retryMs = 5_000;
 const clockStepMsMin = 1_000;
+/** Twice the lines of `setLimits`, if each change has its own. */
+const fileLimits = { bytesMax: 256 * 1024 * 1024, reserveBytes: 64 * 1024 };
 
 /** Keeps the changes of the sets on this firewall's disk while they cannot be committed. */
 export class ChangeStore {
-  readonly #file: ChangeFile;
+  readonly #file: MirroredFile;
   readonly #source: ChangeSource;
   /** From the last run, for sets that are not configured yet. Both maps are by id. */
-  readonly #unclaimed: Map<string, SavedChanges>;
+  readonly #unclaimed = new Map<string, SavedChanges>();
   readonly #sets = new Map<string, SavedSet>();
   #needsRewrite: boolean;
+  /** The file is rewritten when it has doubled. */
+  #rewriteAtBytes = 0;
   #writing: Promise<void> | null = null;
   #error: string | null = null;
   #retryAtMs = 0;
@@ -45,9 +49,16 @@ export class ChangeStore {
   #wallOffsetMs = Date.now() - performance.now();
 
   constructor(path: string, source: ChangeSource) {
-    this.#file = new ChangeFile(path);
+    this.#file = new MirroredFile(path, fileLimits);
     this.#source = source;
-    this.#unclaimed = this.#file.read((message) => source.warn(message));
+    const { records, damage, isWhole } = this.#file.read();
+    for (const line of records) applyLine(line, this.#unclaimed);
+    if (damage !== null && isWhole)
+      source.warn(`${damage}. The other file has all changes of sets`);
+    else if (damage !== null)
+      source.warn(
+        `${damage}. Changes of sets that were made without a quorum may be lost. Check the sets, and repeat the missing changes`,
+      );
     this.#needsRewrite = this.#file.exists;
   }
 
@@ -84,12 +95,13 @@ export class ChangeStore {
 
   /** Never rejects. */
   async check(): Promise<void> {
-    if (this.#writing === null && performance.now() >= this.#retryAtMs) await this.#run(false);
+    if (this.#writing === null) await this.#run(false);
   }
 
   /** Saves every uncommitted change, before the thread exits. */
   async flush(): Promise<void> {
     while (this.#writing !== null) await this.#writing;
+    this.#retryAtMs = 0;
     await this.#run(true);
   }
 
@@ -109,7 +121,6 @@ export class ChangeStore {
       this.#source.warn(`Could not save the uncommitted changes of sets: ${messageOf(error)}`);
     this.#error = `the disk reports ${(error as NodeJS.ErrnoException).code ?? 'an error'}`;
     this.#needsRewrite = true;
-    this.#retryAtMs = performance.now() + retryMs;
   }
 
   async #update(isLast: boolean): Promise<void> {
@@ -117,7 +128,7 @@ export class ChangeStore {
     const hasChanges = replicas.some(({ merge }) => !merge.changes.isEmpty);
     if (isStalled) this.#stalledAtMs = performance.now();
     if (isStalled || (isLast && hasChanges)) await this.#write(this.#collect(isLast));
-    else if (!isLast && performance.now() < this.#stalledAtMs + keptMs) await this.#write('');
+    else if (!isLast && performance.now() < this.#stalledAtMs + keptMs) await this.#write([]);
     else if (hasChanges && this.#hasSaved) await this.#write(this.#collect(false));
     else await this.#close();
   }
@@ -127,7 +138,7 @@ export class ChangeStore {
   }
 
   /** @returns the new lines */
-  #collect(isLast: boolean): string {
+  #collect(isLast: boolean): MirroredRecord[] {
     const { replicas, mark } = this.#source;
     const nowMs = performance.now();
     this.#follow(replicas);
@@ -136,9 +147,9 @@ export class ChangeStore {
       set.addCredit(((nowMs - this.#creditedAtMs) * creditBytesPerMs) / debtors.length);
     this.#creditedAtMs = nowMs;
     const round = { nowMs, mark, isLast, capacity: this.#capacity };
-    return replicas
-      .map(({ id, isPolled }) => encodeLines(id, this.#sets.get(id)!.collect(round, isPolled)))
-      .join('');
+    return replicas.flatMap(({ id, isPolled }) =>
+      encodeLines(id, this.#sets.get(id)!.collect(round, isPolled)),
+    );
   }
 
   /** A set loses its changes when it leaves the configuration or gets another type. */
@@ -161,28 +172,35 @@ export class ChangeStore {
     return capacity;
   }
 
-  async #write(lines: string): Promise<void> {
+  /** On a full disk a rewrite fails, but the reserve of the file still takes the new lines. */
+  async #write(lines: readonly MirroredRecord[]): Promise<void> {
+    const file = this.#file;
     const wallOffsetMs = Date.now() - performance.now();
     const hasClockStepped = Math.abs(wallOffsetMs - this.#wallOffsetMs) > clockStepMsMin;
-    this.#needsRewrite ||= hasClockStepped && this.#file.exists;
-    if (this.#needsRewrite || !this.#file.canAppend(lines)) {
+    this.#needsRewrite ||= hasClockStepped && file.exists;
+    this.#needsRewrite ||= lines.length > 0 && file.bytes >= this.#rewriteAtBytes;
+    if (lines.length > 0 && file.exists) await file.append(lines).catch(() => {});
+    if (this.#needsRewrite && performance.now() >= this.#retryAtMs) {
+      this.#retryAtMs = performance.now() + retryMs;
       this.#needsRewrite = false;
+      await file.replace(this.#allLines);
       this.#wallOffsetMs = wallOffsetMs;
-      await this.#file.replace(this.#allLines);
-    } else if (lines !== '') await this.#file.append(lines);
+      this.#rewriteAtBytes = file.bytes + Math.max(file.bytes, fileLimits.reserveBytes);
+      if (file.error === null) this.#retryAtMs = 0;
+    }
+    if (file.error !== null) throw file.error;
   }
 
-  get #allLines(): string {
-    let lines = '';
-    for (const [id, changes] of this.#unclaimed) lines += encodeLines(id, changes);
-    for (const [id, { changes }] of this.#sets) lines += encodeLines(id, changes);
-    return lines;
+  get #allLines(): MirroredRecord[] {
+    const claimed = [...this.#sets].map(([id, { changes }]) => [id, changes] as const);
+    return [...this.#unclaimed, ...claimed].flatMap(([id, changes]) => encodeLines(id, changes));
   }
 
   async #close(): Promise<void> {
     for (const set of this.#sets.values()) set.close();
     this.#sets.clear();
     this.#needsRewrite = false;
+    this.#rewriteAtBytes = 0;
     if (this.#file.exists) await this.#file.remove();
   }
 }

@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { messagesOf, newDirectory, openStore } from './stores.ts';
@@ -24,7 +24,7 @@ it('writes an event by itself, and then has no timer', async () => {
 });
 
 it.each([
-  ['is torn', (text) => text.slice(0, -20), ['one', 'two'], 0],
+  ['is torn', (text) => text.trimEnd().slice(0, -20), ['one', 'two'], 0],
   ['ends in zeros', (text) => text + '\0'.repeat(500), ['one', 'two', 'three'], 0],
   [
     'has CRLF and a BOM',
@@ -45,14 +45,28 @@ it.each([
   expect([messagesOf(next), next.warnings]).toEqual([[...kept, 'four'], []]);
 });
 
-it('keeps events in memory while the disk is full, and writes them later', async () => {
-  const { directory, store, file } = await storeOfThree();
-  rmSync(file);
-  symlinkSync('/dev/full', file);
+it('reads only the start of a file of 480 MB, and names it', async () => {
+  const { directory, file } = await storeOfThree();
+  truncateSync(file, 480_000_000);
+  const peakKb = process.resourceUsage().maxRSS;
+  const store = await openStore(directory);
+  expect(process.resourceUsage().maxRSS - peakKb).toBeLessThan(100_000);
+  expect(store.warnings).toEqual([expect.stringContaining(`${file} is larger than its limit`)]);
   store.add({ kind: 'rules', message: 'four' });
   await store.flush();
-  expect(store.warnings).toEqual([expect.stringMatching(/fw1 cannot store.*ENOSPC/)]);
+  const next = await openStore(directory);
+  expect([messagesOf(next), next.warnings]).toEqual([['one', 'two', 'three', 'four'], []]);
+});
+
+it('keeps events in memory while the file cannot be written, and writes them later', async () => {
+  const { directory, store, file } = await storeOfThree();
+  rmSync(file);
+  mkdirSync(file);
+  store.add({ kind: 'rules', message: 'four' });
+  await store.flush();
+  expect(store.warnings).toEqual([expect.stringMatching(/fw1 cannot store.*EISDIR/)]);
   expect(messagesOf(store)).toContain('four');
+  rmSync(file, { recursive: true });
   await store.flush();
   expect(store.warnings).toEqual([]);
   expect(messagesOf(await openStore(directory))).toEqual(['one', 'two', 'three', 'four']);

@@ -12,7 +12,7 @@ export function newDirectory(): string {
 
 export async function openStore(directory = newDirectory(), node = 'fw1'): Promise<EventStore> {
   const store = new EventStore(node, directory, { warn: () => {} });
-  await store.load();
+  store.load();
   onTestFinished(() => store.close());
   return store;
 }

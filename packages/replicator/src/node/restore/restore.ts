@@ -67,7 +67,8 @@ export class Restore {
 
   /** Call it before the kernel's events arrive. */
   async load(): Promise<void> {
-    this.#stored.savedState = await this.saved.load(this.#stored.source === 'saved');
+    const withFlows = this.#stored.source === 'saved';
+    this.#stored.savedState = await this.saved.load(withFlows, this.#disk.stamp?.saved);
   }
 
   /** Call it before the traffic groups start, so that none claims its epoch first. */
@@ -109,9 +110,14 @@ export class Restore {
 
   /** Only this firewall has its saved flows and deletes, and it does not outrank the others yet. */
   get #wantsVips(): boolean {
-    const hasFlows = this.status?.outcome === 'running' || this.status?.outcome === 'restored';
+    const outcome = this.status?.outcome;
+    const hasFlows = outcome === 'running' || outcome === 'restored';
+    // Another firewall's older table would undo the deletes, also those that are lost here.
+    const hasKeys = this.#groups.some(({ parts }) => parts.revoked.size > 0);
+    const hasDeletes = outcome === 'failed' || (outcome === 'clock' && hasKeys);
     const hasWon = this.#groups.every((it) => it.activity.mastering && it.state.trackValue > 0);
-    return this.#stored.source === 'saved' && hasFlows && !hasWon && !this.stamps.hasFlows;
+    const isNewest = this.#stored.source === 'saved' && (hasFlows || hasDeletes);
+    return isNewest && !hasWon && !this.stamps.hasFlows;
   }
 
   get #isCaughtUp(): boolean {
@@ -171,6 +177,7 @@ export class Restore {
       const record = Object.hasOwn(tenures, name) ? tenures[name] : null;
       if (record) parts.tenure.beginRestored(record);
     }
+    this.saved.noteRestored();
     return writeSavedFlows(flows, outageSeconds, this.#groups, this.#context);
   }
 

@@ -1,5 +1,5 @@
 import type { KeyChange } from '../../path/channel.ts';
-import type { Clock, Logger, MasterStore } from '../../ports.ts';
+import type { Clock, Logger, MasterStore, SavedPage, Stamp } from '../../ports.ts';
 import type { RevokedKeys } from '../../table/ended/revoked-keys.ts';
 import { Alarm, Turns } from '../../tasks.ts';
 import { keyPages, readPages, type SavedState } from './saved-pages.ts';
@@ -10,13 +10,13 @@ export interface SavedFileDependencies {
   readonly logger: Logger;
   /** By group. */
   readonly revoked: ReadonlyMap<string, RevokedKeys>;
-  /** A write has failed, so the file may have connections that were deleted. */
-  readonly onFailure: () => void;
+  /** The file may have connections that were deleted. */
+  readonly onBroken: () => void;
 }
 
 /** The result of a dump. If it `isPartial`, the flows that it lacks may still be open. */
 export interface Dump {
-  readonly pages: readonly Uint8Array[];
+  readonly pages: readonly SavedPage[];
   readonly isPartial: boolean;
 }
 
@@ -26,6 +26,7 @@ const appendMs = 400;
 const changesMax = 2_000;
 /** A file without flows is rewritten when it has grown by so many pages. */
 const appendedPagesMax = 1_000;
+const repairMs = 5_000;
 
 /** Keeps the file of a MASTER's own flows and revoked keys. Deletes are appended, and a dump replaces everything. */
 export class SavedFile {
@@ -35,14 +36,15 @@ export class SavedFile {
   readonly #writes = new Turns();
   readonly #alarm: Alarm;
   readonly #changes = new Map<string, KeyChange[]>();
-  readonly #unwritten: Uint8Array[] = [];
+  readonly #unwritten: SavedPage[] = [];
   /** The pages that were packed since the running dump began; null without one. */
-  #sinceDump: Uint8Array[] | null = null;
+  #sinceDump: SavedPage[] | null = null;
   #content: 'nothing' | 'keys' | 'flows' = 'nothing';
   #appendedAtMs = Number.NEGATIVE_INFINITY;
   #appendedPages = 0;
-  /** The file is damaged, or lacks a write. Only a replacement repairs it. */
-  #isBroken = false;
+  #droppedAtMs = Number.NEGATIVE_INFINITY;
+  /** `foreign`: its flows are not those of the running kernel. `broken`: it may lack a delete. A replacement makes it `usable`. */
+  #state: 'usable' | 'foreign' | 'broken' = 'usable';
 
   constructor(dependencies: SavedFileDependencies) {
     this.#dependencies = dependencies;
@@ -53,55 +55,79 @@ export class SavedFile {
     }
   }
 
-  get isBroken(): boolean {
-    return this.#isBroken;
+  /** Whether a boot may restore it. */
+  get isUsable(): boolean {
+    return this.#state === 'usable';
   }
 
-  /** Reads the file, and gives each group its revoked keys. @returns null if it is damaged */
-  async load(withFlows: boolean): Promise<SavedState | null> {
+  get isEmpty(): boolean {
+    return this.#content === 'nothing';
+  }
+
+  /**
+   * Reads the file, and gives each group its revoked keys.
+   *
+   * @param saved what the stamp has of it
+   * @param kernel the running one
+   * @returns null if a delete may be missing
+   */
+  async load(
+    withFlows: boolean,
+    saved: Stamp['saved'],
+    kernel: string,
+  ): Promise<SavedState | null> {
     const { store, revoked, logger } = this.#dependencies;
+    this.#content = 'flows';
+    this.#state = 'broken';
     try {
       const pages = await store.readPages();
+      if (pages.length === 0 && saved?.isWhole) throw new Error('it is missing or empty');
       const state = readPages(pages, withFlows);
       for (const [key, group] of state.revoked) revoked.get(group)?.load(key);
-      if (pages.length > 0) this.#content = 'flows';
+      if (saved?.isWhole === false) return null;
+      if (pages.length === 0) this.#content = 'nothing';
+      this.#state = state.hasDump && saved?.kernel !== kernel ? 'foreign' : 'usable';
       return state;
     } catch (err) {
       logger.error({ err }, `Could not read ${store.pagesPath}: ${(err as Error).message}`);
-      this.#content = 'flows';
-      this.#isBroken = true;
       return null;
     }
   }
 
-  /** Resolves when the deletes so far are durable, or the failure is logged. */
-  flush(): Promise<void> {
-    return this.#write(async () => {
-      const pages = this.#takeUnwritten();
-      if (pages.length === 0 || this.#isBroken) return;
-      this.#appendedAtMs = this.#dependencies.clock.nowMs();
-      this.#appendedPages += pages.length;
-      if (this.#content === 'nothing') this.#content = 'keys';
-      await this.#dependencies.store.appendPages(pages);
-    });
+  /** The running kernel has got the flows of the file. */
+  noteRestored(): void {
+    if (this.#state === 'foreign') this.#state = 'usable';
   }
 
-  /** Stores a dump. It may show connections that are deleted while it runs, so those deletes follow it. @returns the bytes written */
+  /** Resolves when the deletes so far are durable, or the failure is logged. */
+  flush(): Promise<void> {
+    return this.#writes.take(() => this.#appendKeys());
+  }
+
+  /**
+   * Stores a dump. It may show connections that are deleted while it runs, so those deletes follow it. If the disk refuses it, the last
+   * dump stays usable.
+   *
+   * @returns its size on the disk
+   */
   async save(dump: () => Promise<Dump>): Promise<number> {
+    const { store } = this.#dependencies;
     const earlierKeys = this.#allKeys();
-    const laterKeys: Uint8Array[] = [];
+    const laterKeys: SavedPage[] = [];
     this.#pack();
     this.#sinceDump = laterKeys;
     try {
       const { pages, isPartial } = await dump();
-      await this.#write(async () => {
-        const unwritten = this.#takeUnwritten();
-        this.#content = 'flows';
-        if (isPartial && !this.#isBroken)
-          await this.#dependencies.store.appendPages([...unwritten, ...pages, ...laterKeys]);
-        else await this.#replace([...earlierKeys, ...pages, ...laterKeys]);
+      await this.#writes.take(async () => {
+        await this.#appendKeys();
+        const isStored = await this.#attempt(() =>
+          isPartial && this.isUsable
+            ? store.appendPages([...pages, ...laterKeys])
+            : this.#replace([...earlierKeys, ...pages, ...laterKeys]),
+        );
+        if (isStored) this.#content = 'flows';
       });
-      return [...earlierKeys, ...pages].reduce((sum, { length }) => sum + length, 0);
+      return [...earlierKeys, ...pages].reduce((sum, it) => sum + storedBytesOf(it), 0);
     } finally {
       this.#sinceDump = null;
     }
@@ -109,14 +135,17 @@ export class SavedFile {
 
   /** The table has the flows again. Only the revoked keys stay. */
   dropFlows(): void {
-    const hasKeys = [...this.#dependencies.revoked.values()].some(({ size }) => size > 0);
-    const content = hasKeys ? 'keys' : 'nothing';
-    if (this.#content === content && this.#appendedPages < appendedPagesMax) return;
+    const { revoked, store, clock } = this.#dependencies;
+    const content = [...revoked.values()].some(({ size }) => size > 0) ? 'keys' : 'nothing';
+    const hasFailed = !this.isUsable || store.pagesError !== null;
+    const needsRepair = hasFailed && clock.nowMs() - this.#droppedAtMs >= repairMs;
+    if (this.#content === content && this.#appendedPages < appendedPagesMax && !needsRepair) return;
     this.#content = content;
     this.#appendedPages = 0;
-    void this.#write(() => {
+    this.#droppedAtMs = clock.nowMs();
+    void this.#writes.take(async () => {
       this.#takeUnwritten();
-      return this.#replace(this.#allKeys());
+      if (!(await this.#attempt(() => this.#replace(this.#allKeys())))) this.#break();
     });
   }
 
@@ -137,12 +166,12 @@ export class SavedFile {
     this.#sinceDump?.push(...pages);
   }
 
-  #takeUnwritten(): Uint8Array[] {
+  #takeUnwritten(): SavedPage[] {
     this.#pack();
     return this.#unwritten.splice(0);
   }
 
-  #allKeys(): Uint8Array[] {
+  #allKeys(): SavedPage[] {
     return [...this.#dependencies.revoked].flatMap(([group, revoked]) =>
       keyPages(
         group,
@@ -151,19 +180,40 @@ export class SavedFile {
     );
   }
 
-  async #replace(pages: readonly Uint8Array[]): Promise<void> {
-    await this.#dependencies.store.replacePages(pages);
-    this.#isBroken = false;
+  async #appendKeys(): Promise<void> {
+    const { store, clock } = this.#dependencies;
+    const pages = this.#takeUnwritten();
+    if (pages.length === 0 || this.#state === 'broken') return;
+    this.#appendedAtMs = clock.nowMs();
+    this.#appendedPages += pages.length;
+    if (this.#content === 'nothing') this.#content = 'keys';
+    if (!(await this.#attempt(() => store.appendPages(pages)))) this.#break();
   }
 
-  #write(work: () => Promise<void>): Promise<void> {
-    const { store, logger, onFailure } = this.#dependencies;
-    return this.#writes.take(() =>
-      work().catch((err) => {
-        if (!this.#isBroken) logger.error({ err }, `Could not write ${store.pagesPath}`);
-        this.#isBroken = true;
-        onFailure();
-      }),
-    );
+  async #replace(pages: readonly SavedPage[]): Promise<void> {
+    await this.#dependencies.store.replacePages(pages);
+    this.#state = 'usable';
   }
+
+  #break(): void {
+    this.#state = 'broken';
+    this.#dependencies.onBroken();
+  }
+
+  /** @returns whether the write has succeeded */
+  async #attempt(write: () => Promise<void>): Promise<boolean> {
+    const { store, logger } = this.#dependencies;
+    const isFirstFailure = store.pagesError === null;
+    try {
+      await write();
+      return true;
+    } catch (err) {
+      if (isFirstFailure) logger.error({ err }, `Could not write ${store.pagesPath}`);
+      return false;
+    }
+  }
+}
+
+function storedBytesOf({ bytes, isCopied }: SavedPage): number {
+  return isCopied ? 2 * bytes.length : bytes.length;
 }

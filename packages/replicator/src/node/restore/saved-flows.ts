@@ -2,7 +2,7 @@ import { type FlowFields, OperationWriter } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import type { ReplicatorOptions } from '../../options.ts';
-import type { MasterStore, TenureRecords } from '../../ports.ts';
+import type { MasterStore, SavedPage, Stamp, TenureRecords } from '../../ports.ts';
 import { policyOf } from '../../role/modes/policies.ts';
 import { pause, Turns } from '../../tasks.ts';
 import type { TrafficGroup } from '../group.ts';
@@ -33,12 +33,13 @@ const restMs = 20_000;
 const burstMs = 5_000;
 /** The kernel deletes masqueraded flows with a VIP, a moment before the daemon learns that the VIP is gone. */
 const addressDelayMs = 50;
-const flowsPerPage = 1_000;
+const flowsPerPageMax = 100;
 
 /** For a `LocalDisk` that was written for a release before 0.5.0. */
 const noStore: MasterStore = {
   tenures: null,
   pagesPath: '',
+  pagesError: null,
   writeTenures: () => {},
   readPages: async () => [],
   appendPages: async () => {},
@@ -67,20 +68,25 @@ export class SavedFlows {
       ...dependencies,
       store: dependencies.store ?? noStore,
       revoked: new Map(dependencies.groups.map(({ name, parts }) => [name, parts.revoked])),
-      onFailure: () => this.#noteSaved(),
+      onBroken: () => this.#noteSaved(),
     });
   }
 
-  /** Resumes the tenures and the revoked keys of the earlier run. @returns null if the file is damaged */
-  async load(withFlows: boolean): Promise<SavedState | null> {
+  /** Resumes the tenures and the revoked keys of the earlier run. @returns null if the file may lack a delete */
+  async load(withFlows: boolean, saved: Stamp['saved']): Promise<SavedState | null> {
     const { store, groups, appliedIndex } = this.#dependencies;
-    const state = await this.#file.load(withFlows);
+    const state = await this.#file.load(withFlows, saved, this.#options.kernelIncarnation);
     const isSameKernel = store?.tenures?.kernel === this.#options.kernelIncarnation;
     // Without its log, the node may be joining another cluster.
     if (isSameKernel && appliedIndex() > 0) this.#storedTenures = store.tenures.groups;
     for (const { name, parts } of groups)
       if (Object.hasOwn(this.#storedTenures, name)) parts.tenure.resume(this.#storedTenures[name]!);
     return state;
+  }
+
+  /** The running kernel has got the saved flows. */
+  noteRestored(): void {
+    this.#file.noteRestored();
   }
 
   /** Call it twice a second, and at once when VRRP has changed. */
@@ -188,7 +194,9 @@ export class SavedFlows {
   }
 
   #noteSaved(): void {
-    this.#dependencies.stamps.noteSaved(!this.#file.isBroken);
+    const { isEmpty, isUsable } = this.#file;
+    // If the disk has refused even the first dump, the stored table is all that a boot has.
+    if (!isEmpty || !isUsable) this.#dependencies.stamps.noteSaved(isUsable);
   }
 
   async #dump(): Promise<Dump> {
@@ -197,13 +205,13 @@ export class SavedFlows {
     const vipsBefore = vipsText();
     const isLast = !this.#forwards;
     const tenures = tenuresPage(this.#tenures);
-    const pages: Uint8Array[] = [];
+    const pages: SavedPage[] = [];
     const writer = new OperationWriter();
     const { interrupted } = await kernel.dump((page) => {
       while (page.next()) {
         if (!isClosedTcp(page.entry)) this.#add(page.entry, writer);
         else if (isLast) writer.delete(page.entry);
-        if (writer.count < flowsPerPage) continue;
+        if (writer.count < flowsPerPage(pages.length)) continue;
         pages.push(flowsPage(writer.view()));
         writer.reset();
       }
@@ -226,4 +234,9 @@ export class SavedFlows {
       entry.timeoutSeconds = hold.timeouts.udpStreamSeconds;
     writer.create(entry);
   }
+}
+
+/** A damaged page loses its flows, but large pages compress better. So they grow with the dump, and each is a small part of it. */
+function flowsPerPage(earlierPages: number): number {
+  return Math.min(flowsPerPageMax, 1 + Math.floor(earlierPages / 2));
 }

@@ -1,7 +1,7 @@
 import { deflateSync, inflateSync } from 'node:zlib';
 import { FlowKeyProbe, FlowRecord, FlowTable, OperationWriter } from '@raftwall/flow-table';
 import type { KeyChange } from '../../path/channel.ts';
-import type { TenureRecords } from '../../ports.ts';
+import type { SavedPage, TenureRecords } from '../../ports.ts';
 
 /**
  * A page of the saved flows is a zlib stream, which has its own checksum. Its first byte is one of these, and a later page overrides
@@ -23,21 +23,23 @@ const pageBytesMax = 16 * 1024 * 1024;
 export interface SavedState {
   /** Its clock is always 0, so each flow has the timeout with which it was saved. */
   readonly flows: FlowTable;
+  /** The file has a dump, also if its flows were not read. */
+  readonly hasDump: boolean;
   readonly tenures: TenureRecords;
   /** The group of each revoked key. */
   readonly revoked: ReadonlyMap<string, string>;
 }
 
-export function tenuresPage(tenures: TenureRecords): Uint8Array {
+export function tenuresPage(tenures: TenureRecords): SavedPage {
   return pack(PageKind.tenures, Buffer.from(JSON.stringify(tenures)));
 }
 
-export function flowsPage(operations: Uint8Array): Uint8Array {
+export function flowsPage(operations: Uint8Array): SavedPage {
   return pack(PageKind.flows, operations);
 }
 
-export function keyPages(group: string, changes: readonly KeyChange[]): Uint8Array[] {
-  const pages: Uint8Array[] = [];
+export function keyPages(group: string, changes: readonly KeyChange[]): SavedPage[] {
+  const pages: SavedPage[] = [];
   for (let at = 0; at < changes.length; at += keysPerPage) {
     const json = JSON.stringify([group, changes.slice(at, at + keysPerPage)]);
     pages.push(pack(PageKind.keys, Buffer.from(json)));
@@ -54,9 +56,11 @@ export function readPages(pages: readonly Uint8Array[], withFlows: boolean): Sav
   const revoked = new Map<string, string>();
   const probe = new FlowKeyProbe();
   let tenures: TenureRecords = {};
+  let hasDump = false;
   for (const [at, page] of pages.entries()) {
     const bytes = unpack(page, at);
     const body = bytes.subarray(1);
+    hasDump ||= bytes[0] !== PageKind.keys;
     if (bytes[0] === PageKind.tenures) tenures = JSON.parse(body.toString());
     else if (bytes[0] === PageKind.keys) applyKeys(JSON.parse(body.toString()), flows, revoked);
     else if (bytes[0] !== PageKind.flows) throw new Error(`page ${at + 1} is from a newer release`);
@@ -65,7 +69,7 @@ export function readPages(pages: readonly Uint8Array[], withFlows: boolean): Sav
         if (revoked.size > 0) revoked.delete(flows.readProbe(slot, probe).text());
       });
   }
-  return { flows, tenures, revoked };
+  return { flows, hasDump, tenures, revoked };
 }
 
 function applyKeys(
@@ -87,9 +91,12 @@ function applyKeys(
   flows.apply(deletes.view());
 }
 
-function pack(kind: number, body: Uint8Array): Uint8Array {
+function pack(kind: number, body: Uint8Array): SavedPage {
   // zlib returns a view on a larger buffer.
-  return new Uint8Array(deflateSync(Buffer.concat([Uint8Array.of(kind), body]), { level: 1 }));
+  const bytes = new Uint8Array(
+    deflateSync(Buffer.concat([Uint8Array.of(kind), body]), { level: 1 }),
+  );
+  return { bytes, isCopied: kind !== PageKind.flows };
 }
 
 function unpack(page: Uint8Array, at: number): Buffer {

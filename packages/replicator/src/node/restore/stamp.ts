@@ -47,7 +47,7 @@ export class StampKeeper {
     return Boolean(this.#stamp.saved ?? this.#durable.saved);
   }
 
-  /** The saved flows are as current as their pace allows. @param isWhole false after a failed write */
+  /** The saved flows are as current as their pace allows. @param isWhole false if they may lack a delete */
   noteSaved(isWhole: boolean): void {
     const isNews = this.#stamp.saved?.isWhole !== isWhole;
     const saved = { wallMs: this.#dependencies.disk.wallMs(), kernel: this.#kernel, isWhole };
@@ -95,8 +95,9 @@ export class StampKeeper {
     this.#update();
     if (this.#stamp === this.#written) return;
     const { disk, clock, logger } = this.#dependencies;
+    const isUrgent = this.#urgentIndex > this.#written.applied.index;
     [this.#written, this.#writtenAtMs] = [this.#stamp, clock.nowMs()];
-    this.#writing = disk.write(this.#stamp).catch((err) => {
+    this.#writing = disk.write(this.#stamp, isUrgent).catch((err) => {
       if (!this.#hasFailed) logger.error({ err }, 'Could not record the time of the last sync');
       this.#hasFailed = true;
     });

@@ -6,7 +6,7 @@ import type { SavedState } from './saved-pages.ts';
 
 /** What the last boot has left on this disk, and whether it may be restored. */
 export class StoredFlows {
-  /** null if the file is damaged, and once its flows are written. */
+  /** null if the file may lack a delete, and once its flows are written. */
   savedState: SavedState | null = null;
   readonly #options: ReplicatorOptions;
   readonly #disk: LocalDisk;
@@ -29,8 +29,7 @@ export class StoredFlows {
 
   get refusal(): RestoreStatus | null {
     // The stored table is no substitute: it has the connections that were deleted since.
-    const isWhole = this.savedState !== null && this.#disk.stamp?.saved?.isWhole;
-    if (this.source === 'saved' && !isWhole)
+    if (this.source === 'saved' && this.savedState === null)
       return notRestored('failed', 'the saved flows are damaged or incomplete');
     return this.refusalOf(this.source);
   }

@@ -1,5 +1,9 @@
 import { momentMs, type ProblemKind } from './problem-kind.ts';
+import { failedDisk } from './shared-causes.ts';
 import { renew } from './shared-remedies.ts';
+
+const repairDisk =
+  'Free some space in node.dataDir or repair its disk. raftwalld tries again by itself.';
 
 export const fileKinds = {
   'config-changed': {
@@ -11,6 +15,28 @@ export const fileKinds = {
       'Check the file with `raftwalld --check`, then run `systemctl reload raftwalld`. If this warning stays, restart raftwalld, because a reload cannot apply every key.',
     isShared: true,
     showAfterMs: momentMs,
+    risksSessions: false,
+  },
+  'flows-not-saved': {
+    severity: 'warning',
+    title: 'Flows are not saved to disk',
+    isSelfExplanatory: true,
+    cause:
+      'A MASTER saves its deletes to its own disk, and without a quorum its flows too. That disk is full or has failed. A reboot would lose the sessions that opened since the last save, and all sessions if a delete could not be saved.',
+    remedy: repairDisk,
+    follows: [failedDisk],
+    isShared: true,
+    risksSessions: false,
+  },
+  'events-not-saved': {
+    severity: 'warning',
+    title: 'Events are not saved to disk',
+    isSelfExplanatory: true,
+    cause:
+      'The disk is full or has failed. New events are kept in memory, so a restart of raftwalld would lose them.',
+    remedy: repairDisk,
+    follows: [failedDisk],
+    isShared: true,
     risksSessions: false,
   },
   'certificate-expiring': {
