@@ -1,4 +1,6 @@
+import { rm } from 'node:fs/promises';
 import { type TokenRecord, TokenTable } from '@raftwall/replicator';
+import { copyOf } from '../config/state-names.ts';
 import { readTextFile } from '../config/text-file.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { replaceFile } from '../setup/replace-file.ts';
@@ -30,18 +32,11 @@ export class TokenStore {
     return this.#table;
   }
 
+  /** The file has no checksum, so its copy is always merged too. A damaged revocation would let a token in again. */
   async load(): Promise<void> {
-    try {
-      const records: unknown = JSON.parse(await readTextFile(this.#file, fileBytesMax));
-      if (!Array.isArray(records)) throw new Error('it is not a list');
-      for (const record of records) if (isUsable(record)) this.#table.merge(record);
-      if (!records.every(isUsable)) throw new Error('a record is damaged');
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return;
-      this.#dependencies.warn(
-        `Could not read ${this.#file}: ${messageOf(error)}. It is rebuilt from the log.`,
-      );
-    }
+    const isNewMembership = (await this.#read(this.#file))?.length === 0;
+    if (isNewMembership) await rm(copyOf(this.#file), { force: true });
+    else await this.#read(copyOf(this.#file));
   }
 
   /**
@@ -74,11 +69,28 @@ export class TokenStore {
       if (revision === this.#savedRevision) return;
       const text = `${JSON.stringify(table.all())}\n`;
       try {
-        await replaceFile(this.#file, text);
+        for (const file of [this.#file, copyOf(this.#file)]) await replaceFile(file, text);
       } finally {
         await this.#dependencies.onChange();
       }
       this.#savedRevision = revision;
     });
+  }
+
+  /** Merges the usable records of a file. @returns null if it is missing or damaged */
+  async #read(file: string): Promise<readonly TokenRecord[] | null> {
+    try {
+      const records: unknown = JSON.parse(await readTextFile(file, fileBytesMax));
+      if (!Array.isArray(records)) throw new Error('it is not a list');
+      for (const record of records) if (isUsable(record)) this.#table.merge(record);
+      if (!records.every(isUsable)) throw new Error('a record is damaged');
+      return records;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+        this.#dependencies.warn(
+          `Could not read ${file}: ${messageOf(error)}. It is rebuilt from the log and the other file.`,
+        );
+      return null;
+    }
   }
 }

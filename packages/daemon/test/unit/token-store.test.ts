@@ -57,8 +57,26 @@ it.each([
 it('reports a damaged record, and keeps the others', async () => {
   const store = await open();
   for (const id of ['a', 'b']) await store.put('join', id, tokenOf(id));
+  rmSync(`${file}.copy`);
   writeFileSync(file, readFileSync(file, 'utf8').replace('creators', 'creatorz'));
   const warnings: string[] = [];
   expect((await open(warnings)).records.all()).toMatchObject([{ name: 'b' }]);
   expect(warnings).toEqual([expect.stringContaining('a record is damaged')]);
+});
+
+it.each([
+  ['is cut', (text: string) => text.slice(0, 20)],
+  ['has a wrong letter in the name', (text: string) => text.replace('ops', 'oqs')],
+])('a revocation stays if the file %s', async (_, damage) => {
+  await (await open()).put('api', 'ops', null);
+  writeFileSync(file, damage(readFileSync(file, 'utf8')));
+  expect((await open()).records.get('api', 'ops')).toMatchObject({ details: '' });
+});
+
+it('the empty list of a new membership discards the copy', async () => {
+  await (await open()).put('join', 'a', tokenOf('a'));
+  writeFileSync(file, '[]\n');
+  expect((await open()).records.all()).toEqual([]);
+  rmSync(file);
+  expect((await open()).records.all()).toEqual([]);
 });
