@@ -21,6 +21,8 @@ import { ScratchRoot } from './scratch-root.ts';
 const REPOSITORY = fileURLToPath(new URL('../..', import.meta.url));
 const CONFIG = '/etc/raftwall/raftwall.yaml';
 const MODULES = '/usr/lib/raftwall/node_modules';
+/** dpkg sets these for a maintainer script. */
+const MAINTAINER_SCRIPT = ['DPKG_MAINTSCRIPT_PACKAGE=raftwall', 'DPKG_MAINTSCRIPT_NAME=postinst'];
 
 const run = (file: string, ...args: string[]): string =>
   execFileSync(file, args, { encoding: 'utf8', stdio: 'pipe', cwd: REPOSITORY });
@@ -296,6 +298,35 @@ peers: { insecure: true }
     ])
       expect(root.has(path), path).toBe(false);
     expect(() => root.run('id', 'raftwall')).toThrow(/no such user/);
+  });
+
+  it('installs in a chroot without /proc', () => {
+    run('umount', join(root.path, 'proc'));
+    try {
+      install(deb);
+    } finally {
+      run('mount', '-t', 'proc', 'proc', join(root.path, 'proc'));
+    }
+    expect(root.run('dpkg', '--status', 'raftwall')).toMatch(/^Status: install ok installed$/m);
+  });
+
+  it.each(['abort-upgrade', 'abort-remove', 'abort-deconfigure'])(
+    'postinst %s prepares the service again',
+    (action) => {
+      root.run('rm', '-rf', '/var/lib/raftwall');
+      root.run('env', ...MAINTAINER_SCRIPT, '/var/lib/dpkg/info/raftwall.postinst', action);
+      expect(root.has('/var/lib/raftwall/keepalived/fifo')).toBe(true);
+    },
+  );
+
+  it('neither an upgrade nor a reinstallation brings back a deleted file for apt', () => {
+    const file = '/etc/apt/apt.conf.d/50raftwall';
+    root.run('rm', file);
+    install(newer(4));
+    root.run('dpkg', '--remove', 'raftwall');
+    install(deb);
+    expect(root.has(file)).toBe(false);
+    root.run('dpkg', '--purge', 'raftwall');
   });
 
   it('purging empties a disk of its own for the data, and goes on', () => {
