@@ -2,7 +2,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { DaemonConfig } from '@raftwall/daemon/config';
+import { type DaemonConfig, VIRTUAL_ADDRESSES_MAX } from '@raftwall/daemon/config';
 import {
   KeepalivedConfError,
   type KeepalivedSource,
@@ -44,7 +44,7 @@ export interface Plan {
   readonly notes: readonly string[];
 }
 
-/** This machine's keepalived.conf; null if there is none, or it has no VIP. @throws {CommandError} If it may be misread. */
+/** This machine's keepalived.conf; null if there is none, or it has no VIP. @throws {CommandError} If it may be misread, or has too many. */
 export function readKeepalived(machine: Machine, id: string): KeepalivedSource | null {
   const { keepalivedFile: file, keepalivedId } = machine;
   if (!existsSync(file)) return null;
@@ -53,7 +53,14 @@ export function readKeepalived(machine: Machine, id: string): KeepalivedSource |
     source = explained(() => readKeepalivedSource(file, id));
   }
   const { instances, remarks } = source.conf;
-  const hasVips = vipsOf(instances).length > 0;
+  const vipCount = vipsOf(instances).length;
+  if (vipCount > VIRTUAL_ADDRESSES_MAX) {
+    throw new CommandError(
+      `${file} has ${vipCount} VIPs, but a cluster can have at most ${VIRTUAL_ADDRESSES_MAX}`,
+      'Nothing was changed. Route the other addresses to a VIP, and remove them from the file.',
+    );
+  }
+  const hasVips = vipCount > 0;
   // Without a VIP, any mistake may be the cause.
   const errors = remarks.map(({ text }) => text).filter((it) => !hasVips || braceError.test(it));
   if (errors.length === 0) return hasVips ? source : null;

@@ -345,3 +345,14 @@ it('offers a private address beside a VIP as a spare link, unless one is given',
     '198.18.9.9 is not on',
   );
 });
+
+it('refuses a keepalived.conf with 20,000 VIPs, and names the file and the limit', async () => {
+  const vips = Array.from({ length: 20_000 }, (_, i) => `10.${i >> 8}.${i & 255}.1`);
+  const root = directoryWith({ [MAIN]: instance(1).replace('198.18.1.1/24', vips.join('\n')) });
+  const before = tree(root);
+  expect(await init(root)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(`${MAIN} has 20000 VIPs, but a cluster can have at most 1024`),
+  });
+  expect(tree(root)).toEqual(before);
+});

@@ -56,6 +56,9 @@ export const TIMING_PROFILES: Readonly<Record<TimingName, TimingProfile>> = Obje
   }),
 });
 
+/** Most VIPs of a cluster. */
+export const VIRTUAL_ADDRESSES_MAX = 1024;
+
 const timingName = oneOf(['default', 'fast', 'slow']);
 
 /** Keys of `cluster.members[]`. */
@@ -91,7 +94,7 @@ export const clusterFields = {
   ),
   virtualAddresses: defaulted(
     'The virtual IPs (VIPs). Required with `vrrp`. Use the same order on all members and add new ones at the end: `raftwall keepalived-config` derives the VRRP router ids from the order.',
-    list(virtualAddress, { min: 0, max: 1024 }),
+    list(virtualAddress, { min: 0, max: VIRTUAL_ADDRESSES_MAX }),
     [],
   ),
 };

@@ -16,7 +16,7 @@ let tail: Promise<unknown> = Promise.resolve();
 /**
  * Parses or validates a configuration in a running daemon. A large one takes seconds, and a leader whose event loop stalls loses its
  * leadership. So large jobs run one after the other in a thread, which exits when it is idle.
- * @throws {ConfigError} As the job does, or if it exceeds the thread's memory or time.
+ * @throws {ConfigError} As the job does, or if the thread fails or exceeds its memory or time.
  */
 export async function offLoop<Name extends keyof ConfigJobs>(
   name: Name,
@@ -40,24 +40,41 @@ async function inTurn(job: ConfigJob): Promise<unknown> {
   return answer.result;
 }
 
+/** The thread keeps the process alive only during a job. */
 async function ask(job: ConfigJob): Promise<ConfigAnswer> {
   clearTimeout(idleTimer);
-  worker ??= new Worker(new URL('./config-worker.js', import.meta.url), {
-    execArgv: [],
-    resourceLimits: { maxOldGenerationSizeMb: heapMiBMax },
-  }).on('error', () => undefined);
-  worker.unref();
+  worker ??= startThread();
+  const thread = worker;
+  thread.ref();
   try {
-    worker.postMessage(job);
-    const [answer] = await once(worker, 'message', { signal: AbortSignal.timeout(jobMsMax) });
+    thread.postMessage(job);
+    const [answer] = await once(thread, 'message', { signal: AbortSignal.timeout(jobMsMax) });
+    thread.unref();
     idleTimer = setTimeout(stopThread, idleMs).unref();
     return answer;
   } catch (error) {
     stopThread();
-    const { code } = error as NodeJS.ErrnoException;
-    if (code !== 'ABORT_ERR' && code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error;
-    throw fileFault(`is too large to be checked in ${jobMsMax / 1000} s and ${heapMiBMax} MiB`);
+    const { code, message } = error as NodeJS.ErrnoException;
+    const isTooLarge = code === 'ABORT_ERR' || code === 'ERR_WORKER_OUT_OF_MEMORY';
+    throw fileFault(
+      isTooLarge
+        ? `is too large to be checked in ${jobMsMax / 1000} s and ${heapMiBMax} MiB`
+        : `could not be checked: ${message}`,
+    );
   }
+}
+
+/** Any exit of the thread is an error for the job that waits for it. */
+function startThread(): Worker {
+  const thread = new Worker(new URL('./config-worker.js', import.meta.url), {
+    execArgv: [],
+    resourceLimits: { maxOldGenerationSizeMb: heapMiBMax },
+  });
+  thread.on('error', () => {
+    if (worker === thread) worker = null;
+  });
+  thread.on('exit', (code) => thread.emit('error', new Error(`a thread exited with code ${code}`)));
+  return thread;
 }
 
 function stopThread(): void {

@@ -2,7 +2,7 @@
 export { PROTOCOL_NUMBERS } from '@raftwall/netlink/constants';
 export { CAPTURE_FILTER_DEFAULTS, TCP_STATE_NAMES } from './capture-options.ts';
 export { certificateFiles, TERM_REMEDY, termTroubles } from './certificate-terms.ts';
-export { TIMING_PROFILES } from './cluster-options.ts';
+export { TIMING_PROFILES, VIRTUAL_ADDRESSES_MAX } from './cluster-options.ts';
 export { FILE_BYTES_MAX, type LoadedConfig, parseConfig, readConfigFile } from './config-file.ts';
 export { ConfigError, type Fault, formatFault } from './fault.ts';
 export {

@@ -7,7 +7,7 @@ const HEAD = `# Configuration of raftwalld
 
 One YAML file, by default \`/etc/raftwall/raftwall.yaml\`. \`raftwalld --check --config FILE\` validates it: each error is one
 line on stderr with the key, the problem, the allowed values and the place in the file, and the exit code is 78. Unknown keys are errors.
-It also checks the files and paths that the configuration names, and warns of a listen address that this machine lacks.
+It also checks the files and paths that the configuration names, and warns of a listen address that this machine lacks. The file may have 1 MiB and 100,000 values.
 
 | value | accepted forms |
 |---|---|

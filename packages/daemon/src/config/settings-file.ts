@@ -13,9 +13,7 @@ import {
   withValue,
 } from './settings.ts';
 import { writtenConfig } from './written-config.ts';
-import { checkValueCount, readYaml } from './yaml-document.ts';
-
-const valuesMax = 100_000;
+import { readYaml } from './yaml-document.ts';
 
 export interface SettingsFile {
   /** In canonical form. */
@@ -29,7 +27,6 @@ export interface SettingsFile {
  * @throws {ConfigError} With the place of each error.
  */
 export function parseSettingsFile(text: string, running: DaemonConfig): SettingsFile {
-  checkValueCount(text, valuesMax);
   const document = readYaml(text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n'));
   const { locate } = document;
   const value = nested(document.value);

@@ -18,6 +18,8 @@ import { isMapping } from './field.ts';
 /** Most values that the aliases of a file may expand to. */
 export const ALIAS_VALUES_MAX = 10_000;
 
+/** Reading takes about 1 kB of memory for each value. */
+const valuesMax = 100_000;
 /** No section has nearly as many keys or levels. */
 const keysMax = 100;
 const depthMax = 20;
@@ -31,6 +33,7 @@ export interface YamlDocument {
 /** @throws {ConfigError} If the text is not YAML, or exceeds a limit. */
 export function readYaml(written: string): YamlDocument {
   const text = withPlainSpaces(written);
+  checkValueCount(text);
   checkDepth(text);
   const reader = new YamlReader(text);
   return { value: reader.read(), locate: (path) => reader.locate(path) };
@@ -41,15 +44,12 @@ export function withPlainSpaces(text: string): string {
   return text.replace(/^[ \u00a0-]*(\w+:\u00a0+)?/gm, (it) => it.replaceAll('\u00a0', ' '));
 }
 
-/**
- * Counting takes a small part of the time and memory of `readYaml`.
- * @throws {ConfigError} If the text has more keys, list entries and brackets than that.
- */
-export function checkValueCount(text: string, max: number): void {
+/** Counts keys, list entries and brackets, in a small part of the time and memory that reading them takes. */
+function checkValueCount(text: string): void {
   let count = 0;
   for (const lexeme of new Lexer().lex(text)) {
     if (lexeme.length === 1 && ',-:?[{'.includes(lexeme)) count += 1;
-    if (count > max) throw fileFault('has too many values', `at most ${max}`);
+    if (count > valuesMax) throw fileFault('has too many values', `at most ${valuesMax}`);
   }
 }
 

@@ -94,6 +94,31 @@ describe('raftwalld as a program', () => {
     }
   });
 
+  it('refuses a file with 300,000 VIPs, and names the limit', async () => {
+    const file = join(directory, 'many.yaml');
+    await writeFile(file, `cluster: { virtualAddresses: [${'x,'.repeat(300_000)}] }\n`);
+    for (const mode of [['--check'], []]) {
+      expect(await raftwalld(...mode, '--config', file)).toEqual({
+        code: 78,
+        stdout: '',
+        stderr: '(file): has too many values; allowed: at most 100000\n',
+      });
+    }
+  });
+
+  it.each([
+    ['exits', 'process.exit(0)', 'a thread exited with code 0'],
+    ['throws', 'throw new Error("broken")', 'broken'],
+  ])('fails --check if the thread that checks the file %s', async (name, death, message) => {
+    const [file, preload] = [join(directory, `${name}.yaml`), join(directory, `${name}.cjs`)];
+    await writeFile(file, readFileSync(valid, 'utf8') + '# a long file\n'.repeat(1_000));
+    await writeFile(preload, `if (!require('node:worker_threads').isMainThread) ${death};`);
+    const env = { ...process.env, NODE_OPTIONS: `--require=${preload}` };
+    const ended = await collect(spawn(BIN, ['--check', '--config', file], { env }));
+    const stderr = `(file): could not be checked: ${message}\n`;
+    expect(ended).toEqual({ code: 78, stdout: '', stderr });
+  });
+
   it('logs the warnings of Node.js as JSON lines, from every thread', async () => {
     const daemon = startFake('warnings');
     const ended = collect(daemon);
