@@ -62,11 +62,19 @@ function targetOf(
   if (!/^https?:\/\/./.test(url) || !URL.canParse(url)) {
     throw new UsageError(`--url ${url} is not an http: or https: URL`);
   }
+  if (tokenFile !== undefined && isReadableOnTheWire(new URL(url))) {
+    throw new UsageError(`--url ${url} would send the token without encryption. Use https://`);
+  }
   return {
     url,
     ...(tokenFile === undefined ? {} : { token: readText(tokenFile).trim() }),
     ...(caFile === undefined ? {} : { ca: readText(caFile) }),
   };
+}
+
+function isReadableOnTheWire({ protocol, hostname }: URL): boolean {
+  const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname);
+  return protocol === 'http:' && !isLoopback;
 }
 
 function readText(file: string): string {

@@ -109,7 +109,7 @@ describe('what cannot be done', () => {
       "unknown parameter `bogus'",
       'Valid values: network, cache',
     ],
-    ['a token file', ['--url', 'http://x', '--token-file', '/none', 'status'], '/none', 'exists'],
+    ['a token file', ['--url', 'https://x', '--token-file', '/none', 'status'], '/none', 'exists'],
     ['a file to import', ['import', '/none'], '/none', 'exists'],
     [
       'a backup to restore',
