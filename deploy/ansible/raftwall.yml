@@ -50,7 +50,8 @@
 
         - name: Run raftwall join
           ansible.builtin.command:
-            argv: "{{ ['raftwall', 'join', (token.stdout | from_json).token] + node_options }}"
+            argv: "{{ ['raftwall', 'join'] + node_options }}"
+            stdin: "{{ (token.stdout | from_json).token }}"
           register: joined
           failed_when: false
           no_log: true

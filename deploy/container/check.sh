@@ -81,6 +81,6 @@ make_network
 inside fw1 raftwall init --name edge --id fw1 --address 10.77.0.1 --vip 10.77.0.100 --yes
 start fw1
 token=$(inside fw1 raftwall token create)
-inside fw2 raftwall join "$token" --id fw2 --address 10.77.0.2 --yes
+inside fw2 raftwall join --id fw2 --address 10.77.0.2 --yes <<<"$token"
 start fw2
 inside fw2 raftwall status

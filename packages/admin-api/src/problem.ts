@@ -36,6 +36,7 @@ export const PROBLEM_KINDS = {
   'not-leader': { status: 409, title: 'The node is not the leader' },
   'member-change-failed': { status: 409, title: 'The membership change failed' },
   'setup-refused': { status: 409, title: 'The node cannot create or revoke the token' },
+  'token-exists': { status: 409, title: 'An API token of this name exists' },
   'unknown-group': { status: 404, title: 'There is no such traffic group' },
   'not-active': { status: 409, title: 'The node is not the active node' },
   incomplete: { status: 409, title: 'Some flows are unchanged' },

@@ -62,7 +62,13 @@ export interface TokenCreator {
 /** Manages tokens. Only a node that has the CA's key offers it. */
 export interface TokenPort {
   createJoinToken(ttlSeconds: number, by?: TokenCreator): Promise<JoinToken>;
-  createApiToken(name: string, role: string, by?: TokenCreator): Promise<ApiToken>;
+  /** Without `replace`, it rejects a name that is in use, with the code `token-exists`. */
+  createApiToken(
+    name: string,
+    role: string,
+    by?: TokenCreator,
+    options?: { readonly replace: boolean },
+  ): Promise<ApiToken>;
   revokeApiToken(name: string): Promise<ApiTokenDelivery[]>;
   listJoinTokens?(): Promise<JoinTokenView[]>;
   revokeJoinToken?(id: string): Promise<{ readonly id: string }>;

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { LeaveOptions } from './commands/leave.ts';
 import type { InitOptions, NodeOptions } from './commands/setup.ts';
+import type { ApiTokenOptions } from './commands/tokens.ts';
 import type { Run } from './context.ts';
 import { addGlobalOptions } from './global-options.ts';
 import type { CommonOptions } from './setup/procedure.ts';
@@ -53,9 +54,12 @@ export function addSetup(add: Add, choose: Choose): void {
     ),
   );
   addTokens(add, choose);
-  const join = add('join <token>', 'set up this machine and add it to a cluster');
+  const join = add(
+    'join [token]',
+    'set up this machine and add it to a cluster; without the token, it asks for it or reads it from stdin',
+  );
   withNodeOptions(join.option('--witness', 'only vote, and carry no traffic')).action(
-    (token: string, options: NodeOptions, command: Command) =>
+    (token: string | undefined, options: NodeOptions, command: Command) =>
       choose(
         fromSetup((it) => it.joinCluster(token, options)),
         command,
@@ -173,9 +177,10 @@ function addTokens(add: Add, choose: Choose): void {
     "create a token on all members, and print the dashboard's URL and the Prometheus job (default name: prometheus)",
   )
     .option('--role <role>', 'reader, operator or admin', 'reader')
-    .action((name: string | undefined, { role }: { role: string }, command: Command) =>
+    .option('--replace', 'replace the token of that name, which then no longer works')
+    .action((name: string | undefined, options: ApiTokenOptions, command: Command) =>
       choose(
-        fromTokens((it) => it.createApiToken(name ?? 'prometheus', role)),
+        fromTokens((it) => it.createApiToken(name ?? 'prometheus', options)),
         command,
       ),
     );

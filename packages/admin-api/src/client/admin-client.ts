@@ -202,9 +202,14 @@ export class AdminClient {
     return (await this.#array({ method: 'GET', path: '/v1/api-tokens' })) as ApiTokenView[];
   }
 
-  /** A bearer token for all members. It replaces one of the same name. */
-  async createApiToken(name: string, role: string): Promise<ApiToken> {
-    const request = { method: 'POST', path: '/v1/api-tokens', body: { name, role } } as const;
+  /** A bearer token for all members. Without `replace`, a name that is in use is refused with `token-exists`. */
+  async createApiToken(
+    name: string,
+    role: string,
+    { replace = false }: { readonly replace?: boolean } = {},
+  ): Promise<ApiToken> {
+    const body = { name, role, ...(replace && { replace }) };
+    const request = { method: 'POST', path: '/v1/api-tokens', body } as const;
     return (await this.#object(request)) as unknown as ApiToken;
   }
 

@@ -49,9 +49,16 @@ const joinSchema = {
 
 const role = Type.String({ pattern: '^(reader|operator|admin)$', description: 'Its role.' });
 
+const replace = Type.Optional(
+  Type.Boolean({
+    description:
+      'Replace the token of this name. Otherwise a name that is in use is refused with `token-exists`.',
+  }),
+);
+
 const createSchema = {
-  summary: 'Create an API token on all members; it replaces one of the same name',
-  body: Type.Object({ name, role }, strict),
+  summary: 'Create an API token on all members',
+  body: Type.Object({ name, role, replace }, strict),
   response: {
     200: Type.Object({
       ...{ name, role, token, members },
@@ -117,12 +124,10 @@ export function addTokenRoutes(app: App, { tokens }: RouteContext, access: Acces
     { config, schema: listSchema },
     () => tokens?.listApiTokens?.() ?? refuse(),
   );
-  app.post(
-    '/v1/api-tokens',
-    { config, schema: createSchema },
-    (request) =>
-      tokens?.createApiToken(request.body.name, request.body.role, by(request)) ?? refuse(),
-  );
+  app.post('/v1/api-tokens', { config, schema: createSchema }, (request) => {
+    const { name, role, replace = false } = request.body;
+    return tokens?.createApiToken(name, role, by(request), { replace }) ?? refuse();
+  });
   app.post(
     '/v1/api-tokens/revoke',
     { config, schema: revokeSchema },

@@ -72,7 +72,7 @@ function joinSteps(config: DaemonConfig): readonly string[] {
   return [
     removalStep(node.id),
     'On a working member: raftwall token create',
-    `Here: raftwall join TOKEN ${options.join(' ')}`,
+    `Here: raftwall join ${options.join(' ')}`,
     'If you had edited raftwall.yaml, compare it with the old one. Then delete the moved files.',
   ];
 }

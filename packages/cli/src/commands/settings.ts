@@ -7,7 +7,7 @@ import { CommandError, UsageError } from '../errors.ts';
 import { EXIT, type ExitCode } from '../exit-codes.ts';
 import { changeLines, historyText, outcomeLines, sectionsText } from '../output/settings-text.ts';
 import { jsonText } from '../output/table.ts';
-import { confirm } from '../setup/procedure.ts';
+import { confirm } from '../questions.ts';
 
 export interface ChangeOptions {
   readonly dryRun?: boolean;

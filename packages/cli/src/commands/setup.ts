@@ -35,8 +35,10 @@ import { placeAgain } from '../setup/realignment.ts';
 import { Services } from '../setup/services.ts';
 import { spareLinkNotes } from '../setup/spare-link.ts';
 import { clientOf } from '../setup/startup.ts';
+import { askForToken } from '../setup/token-input.ts';
 import { planUpdate } from '../setup/update-plan.ts';
 import { type VrrpSettings, vipsOf, vrrpSettings } from '../setup/vrrp-settings.ts';
+import type { Terminal } from '../terminal.ts';
 import { conversionOf } from './import.ts';
 
 export interface NodeOptions extends CommonOptions {
@@ -59,6 +61,7 @@ const addOthers =
   'For each other firewall: run `raftwall token create` here, and `raftwall join` there.';
 const fastByHand =
   'Nothing was changed. To speed up an existing keepalived.conf, see operations/fast-failover.md.';
+const tokenIsOptional = 'This machine has joined already. Press Enter, or paste a join token: ';
 const inTrial = 'It is in a trial. To go live, run `raftwall trial accept`.';
 const readReport = 'Let the trial run under your usual traffic. Then run `raftwall trial report`.';
 const retireOthers =
@@ -115,12 +118,15 @@ export function init(options: InitOptions): Run {
   });
 }
 
-/** `join TOKEN`: adds this machine to the cluster of the member that created the token. */
-export function joinCluster(token: string, options: NodeOptions): Run {
-  return run(options, async (machine) => {
+/** `join`: adds this machine to the cluster of the member that created the token. It asks for a token that is not given. */
+export function joinCluster(given: string | undefined, options: NodeOptions): Run {
+  return run(options, async (machine, terminal) => {
     const own = ownSettings(options);
-    const issuer = new Issuer(token, own.id, endpointIn('--address', options.address, memberPort));
     const present = await presentConfig(machine, own);
+    const question = present === null ? 'Join token: ' : tokenIsOptional;
+    const token = given ?? (await askForToken(question, terminal.err));
+    if (present !== null && token === '') return await repeated(present, options, machine);
+    const issuer = new Issuer(token, own.id, endpointIn('--address', options.address, memberPort));
     if (present !== null) {
       const cas = certificatesIn(readFileSync(machine.pki.ca, 'utf8'));
       if (!cas.some((ca) => pinOf(ca) === issuer.caPin)) throw otherNode(present, machine);
@@ -185,10 +191,14 @@ export function updateKeepalived(options: CommonOptions): Run {
   });
 }
 
-function run(options: CommonOptions, prepare: (machine: Machine) => Promise<Setup>): Run {
+function run(
+  options: CommonOptions,
+  prepare: (machine: Machine, terminal: Terminal) => Promise<Setup>,
+): Run {
   return async (context) => {
     requireRoot(options);
-    await carryOut(await prepare(await inspectMachine(options)), options, context);
+    const setup = await prepare(await inspectMachine(options), context.terminal);
+    await carryOut(setup, options, context);
     return EXIT.done;
   };
 }

@@ -9,14 +9,23 @@ import { durationSeconds } from '../times.ts';
 const ttlSecondsMax = 30 * 86_400;
 const prometheusCaFile = '/etc/prometheus/raftwall-ca.pem';
 
+const revokeAgain = 'Run the command again when that is fixed.';
+const createAgain =
+  'If the token does not work there when that is fixed, run the command again with --replace.';
+
+export interface ApiTokenOptions {
+  readonly role: string;
+  readonly replace?: boolean;
+}
+
 /** `token create`: stdout has only the token, for scripts. */
 export function createJoinToken(ttl: string): Run {
   return async ({ client, terminal, json }) => {
     const created = await client.createJoinToken(secondsOf(ttl));
     await terminal.out(json ? jsonText(created) : `${created.token}\n`);
-    const usage = 'raftwall join TOKEN --id ID --address IP';
-    if (!json)
-      terminal.err(`It works once, until ${created.expiresAt}. On the new member: ${usage}\n`);
+    const usage =
+      'On the new member, run this, and paste the token when it asks:\nraftwall join --id ID --address IP';
+    if (!json) terminal.err(`It works once, until ${created.expiresAt}. ${usage}\n`);
     return EXIT.done;
   };
 }
@@ -57,12 +66,12 @@ export function listApiTokens(): Run {
 }
 
 /** `api-token create`. */
-export function createApiToken(name: string, role: string): Run {
+export function createApiToken(name: string, { role, replace = false }: ApiTokenOptions): Run {
   return async (context) => {
-    const created = await context.client.createApiToken(name, role);
+    const created = await context.client.createApiToken(name, role, { replace });
     const { members, token, caFile } = created;
     const urls = members.flatMap(({ url }) => url ?? []);
-    if (urls.length === 0) return outcome(members, context);
+    if (urls.length === 0) return outcome(members, createAgain, context);
     const scrapeConfig = scrapeConfigOf(created, urls);
     const text = `Token ${name}, role ${role}. It cannot be shown again:
 ${token}
@@ -74,11 +83,9 @@ ${scrapeConfig}`;
     const fields = { ...created, dashboard: urls[0], scrapeConfig };
     await context.terminal.out(context.json ? jsonText(fields) : text);
     if (members.some(({ existed }) => existed)) {
-      context.terminal.err(
-        `The earlier token ${name} no longer works. For an additional one, run raftwall api-token create NAME.\n`,
-      );
+      context.terminal.err(`The earlier token ${name} no longer works.\n`);
     }
-    return outcome(members, context);
+    return outcome(members, createAgain, context);
   };
 }
 
@@ -96,7 +103,7 @@ export function revokeApiToken(name: string): Run {
     const done = members.filter(({ error }) => error === null).map(({ id }) => id);
     const text = `${name} is revoked on ${done.join(', ') || 'no member'}\n`;
     await context.terminal.out(context.json ? jsonText({ name, members }) : text);
-    return outcome(members, context);
+    return outcome(members, revokeAgain, context);
   };
 }
 
@@ -109,14 +116,18 @@ async function print(
   return EXIT.done;
 }
 
-function outcome(members: readonly ApiTokenDelivery[], { terminal }: CommandContext): ExitCode {
+function outcome(
+  members: readonly ApiTokenDelivery[],
+  next: string,
+  { terminal }: CommandContext,
+): ExitCode {
   for (const { id, pending } of members) {
     if (pending) terminal.err(`${id} is unreachable. It applies the change when it is back.\n`);
   }
   const failed = members.filter(({ error, pending }) => error !== null && !pending);
   for (const { id, error } of failed) terminal.err(`raftwall: ${id} was not changed: ${error}\n`);
   if (failed.length === 0) return EXIT.done;
-  terminal.err('Run the command again when that is fixed.\n');
+  terminal.err(`${next}\n`);
   return EXIT.refused;
 }
 

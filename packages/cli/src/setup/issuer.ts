@@ -11,6 +11,7 @@ import {
 } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import type { ClusterSecrets } from './data-directory.ts';
+import { cleanToken } from './token-input.ts';
 import type { Undo } from './undo.ts';
 
 const newToken = 'Create a new token with raftwall token create on a member, and copy all of it.';
@@ -25,8 +26,8 @@ export class Issuer {
 
   /** @throws {CommandError} If `token` is no join token. */
   constructor(pasted: string, id: string, own: Endpoint) {
-    // A terminal or a chat may break the line.
-    const token = pasted.replace(/[\s\p{Cf}]/gu, '');
+    const token = cleanToken(pasted);
+    if (token === '') throw new CommandError('no join token was given', newToken);
     const fields = parseJoinToken(token);
     if (fields === null) {
       throw new CommandError(

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { thisHost } from '@raftwall/daemon/host-checks';
 import { type ClusterSettings, JOIN_CHECK_FAILED, stateNames } from '@raftwall/daemon/setup';
 import type { CommandContext } from '../context.ts';
@@ -9,6 +8,7 @@ import { diagnose } from '../doctor/diagnosis.ts';
 import { findingsText } from '../doctor/findings-text.ts';
 import { CommandError } from '../errors.ts';
 import { jsonText } from '../output/table.ts';
+import { confirm } from '../questions.ts';
 import { stopConntrackd } from './conntrackd-service.ts';
 import { storeBands, writeDataDirectory } from './data-directory.ts';
 import { diffOf, type FileChange, FileWriter } from './file-changes.ts';
@@ -136,15 +136,6 @@ function planText(setup: Setup, changes: readonly FileChange[], services: Servic
     ...plan.notes.map((note) => `Note: ${note}`),
   ];
   return `${lines.join('\n')}\n\n`;
-}
-
-export async function confirm(write: (text: string) => void): Promise<void> {
-  write('Continue? [y/N] ');
-  const lines = createInterface({ input: process.stdin, terminal: false });
-  const { value = '' } = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  if (/^\s*y(es)?\s*$/i.test(value)) return;
-  throw new CommandError('not confirmed, so nothing was changed', 'Answer y, or add --yes.');
 }
 
 /** raftwall.yaml is written last: if it exists, so do all other files. @returns the failed check of a joining firewall */

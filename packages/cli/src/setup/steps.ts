@@ -1,7 +1,8 @@
 import type { CommandContext } from '../context.ts';
 import { jsonText } from '../output/table.ts';
+import { confirm } from '../questions.ts';
 import { diffOf, type FileChange, FileWriter } from './file-changes.ts';
-import { confirm, type ProcedureOptions } from './procedure.ts';
+import type { ProcedureOptions } from './procedure.ts';
 import type { Services } from './services.ts';
 import { allOrNothing } from './undo.ts';
 

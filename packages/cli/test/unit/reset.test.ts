@@ -32,7 +32,7 @@ it('moves the configuration and the replicated data aside, and keeps keys and tr
   const { moved, next } = JSON.parse((await reset('--yes', '--json')).out);
   expect(missing()).toEqual(['raftwall.yaml', ...state]);
   expect(readFileSync(moved.at(-1).to, 'utf8')).toBe('data/peers.json');
-  expect(next).toContain('Here: raftwall join TOKEN --id fw2 --address 127.0.0.2:7650 --witness');
+  expect(next).toContain('Here: raftwall join --id fw2 --address 127.0.0.2:7650 --witness');
   expect(await reset('--yes')).toMatchObject({
     code: 1,
     err: expect.stringContaining('raftwall.yaml'),

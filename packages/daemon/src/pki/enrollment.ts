@@ -80,8 +80,13 @@ export class Enrollment implements TokenPort {
     return { id };
   }
 
-  createApiToken(name: string, role: string, by?: TokenCreator): Promise<ApiToken> {
-    return this.#apiTokens.create(name, role, by);
+  createApiToken(
+    name: string,
+    role: string,
+    by?: TokenCreator,
+    options = { replace: false },
+  ): Promise<ApiToken> {
+    return this.#apiTokens.create(name, role, options.replace, by);
   }
 
   listApiTokens(): Promise<ApiTokenView[]> {
@@ -128,6 +133,7 @@ export class Enrollment implements TokenPort {
     }
     this.#requireMember(socket);
     if (kind === 'settings') return await readSettings(this.#context.config());
+    if (kind === 'hasApiToken') return this.#apiTokens.has(text('name'));
     if (kind === 'apiToken')
       return await this.#apiTokens.receive(request, () => this.#requireMember(socket));
     if (kind !== 'change') throw new SetupRefusal('This version does not know the request.');

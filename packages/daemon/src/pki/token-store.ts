@@ -39,15 +39,22 @@ export class TokenStore {
     else await this.#read(copyOf(this.#file));
   }
 
+  /** Stores the result of `newest`. */
+  async put(...args: Parameters<TokenStore['newest']>): Promise<TokenRecord> {
+    const record = this.newest(...args);
+    await this.merge([record]);
+    return record;
+  }
+
   /**
-   * Stores a record that is newer than all known ones. The clock only orders it against those that this node has missed.
+   * Makes a record that is newer than all known ones. The clock only orders it against those that this node has missed.
    * @param details Null revokes the token.
    */
-  async put(
+  newest(
     type: TokenRecord['type'],
     name: string,
     details: ApiDetails | JoinDetails | null,
-  ): Promise<TokenRecord> {
+  ): TokenRecord {
     const version = Math.max(Date.now(), ...this.#table.all().map((it) => it.version + 1));
     const record = {
       type,
@@ -56,7 +63,6 @@ export class TokenStore {
       details: details === null ? '' : JSON.stringify(details),
     };
     if (!isUsable(record)) throw new RangeError(`the record of the token ${name} is not valid`);
-    await this.merge([record]);
     return record;
   }
 

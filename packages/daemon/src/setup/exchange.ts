@@ -40,12 +40,16 @@ export interface Exchanges {
   readonly settings: [request: object, answer: ClusterSettings];
   /** From a member to the leader. */
   readonly change: [request: MemberChange, answer: null];
+  /** From a member: whether the receiver accepts an API token of this name. */
+  readonly hasApiToken: [request: { readonly name: string }, answer: boolean];
   /** From a member. A null `entry` revokes the token. Release 0.2.0 neither sends nor reads `record`. */
   readonly apiToken: [
     request: {
       readonly name: string;
       readonly entry: string | null;
       readonly record?: TokenRecord;
+      /** For the leader: commit the record only if its name is free. `existed` is true if it is not. */
+      readonly isNew?: boolean;
     },
     answer: { readonly url: string | null; readonly existed: boolean },
   ];

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { hasCommit, olderTree } from '../../src/index.ts';
 import {
-  adminToken,
+  client,
   joinAs,
   kill,
   on,
@@ -16,6 +16,9 @@ import { releases } from './releases.ts';
 
 const statuses = (token: string): number[] =>
   [1, 2, 3].map((n) => request(n, token, '/v1/status').status);
+
+const adminToken = async (n: number, name: string): Promise<string> =>
+  (await client(n).createApiToken(name, 'admin')).token;
 
 async function upgrade(n: number): Promise<void> {
   await kill(n);

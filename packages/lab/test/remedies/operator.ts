@@ -31,6 +31,12 @@ export class Operator extends Machine {
     return output;
   }
 
+  /** Types a line with `raftwall join`, and pastes the token at its question. */
+  join(line: string, token: string): Promise<string> {
+    const [, ...args] = line.split(' ');
+    return this.raftwallWithInput(`${token}\n`, ...args, ...this.#pathsFor('join'));
+  }
+
   editConfig(edit: (config: Document) => unknown): void {
     const config = parseDocument(this.read(CONFIG));
     edit(config);

@@ -67,9 +67,9 @@ export class Operators {
     let token = '';
     for (const [, place = '', command = ''] of steps.matchAll(/^ +\d\. (.*?): (.*)$/gm)) {
       if (place.includes('if it still lists') && !isListed) continue;
-      const output = await (place === 'Here' ? firewall : member).type(
-        command.replace('TOKEN', token),
-      );
+      const operator = place === 'Here' ? firewall : member;
+      const isJoin = command.startsWith('raftwall join');
+      const output = await (isJoin ? operator.join(command, token) : operator.type(command));
       token = /\S{40,}/.exec(output)?.[0] ?? '';
     }
   }

@@ -1,5 +1,11 @@
 // Real daemons on the loopback addresses of one namespace, without keepalived. Node n is `fwn` at 127.0.0.n.
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import {
+  type ChildProcess,
+  type ChildProcessWithoutNullStreams,
+  execFileSync,
+  spawn,
+  spawnSync,
+} from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -9,7 +15,7 @@ import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { afterAll, beforeAll, expect, vi } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../../../..');
-const RAFTWALL = join(ROOT, 'packages/cli/bin/raftwall');
+export const RAFTWALL = join(ROOT, 'packages/cli/bin/raftwall');
 export const wait = { timeout: 60_000, interval: 100 };
 
 const namespace = `rwj${randomBytes(3).toString('hex')}`;
@@ -23,7 +29,17 @@ export const client = (n: number) => new AdminClient(new NodeTransport({ socketP
 export const log = (n: number): string => readFileSync(path(n, 'log'), 'utf8');
 export const inside = (command: readonly string[], input = '') =>
   spawnSync('ip', ['netns', 'exec', namespace, ...command], { encoding: 'utf8', input });
-const own = (n: number) => ['--id', `fw${n}`, '--address', `127.0.0.${n}`, '--root', path(n)];
+/** As `inside`, without waiting. The process is the command itself. */
+export const spawnInside = (command: readonly string[]): ChildProcessWithoutNullStreams =>
+  spawn('ip', ['netns', 'exec', namespace, ...command]);
+export const own = (n: number) => [
+  '--id',
+  `fw${n}`,
+  '--address',
+  `127.0.0.${n}`,
+  '--root',
+  path(n),
+];
 export const init = (answer: string) =>
   inside([RAFTWALL, 'init', '--name', 'edge', ...own(1)], answer);
 export const joinAs = (n: number, token: string, ...more: readonly string[]) =>
@@ -33,7 +49,7 @@ export const on = (n: number, ...args: readonly string[]) =>
 export const tokenOf = (n: number, ...more: readonly string[]): string =>
   JSON.parse(on(n, 'token', 'create', '--json', ...more).stdout).token;
 export const adminToken = async (n: number, name: string): Promise<string> =>
-  (await client(n).createApiToken(name, 'admin')).token;
+  (await client(n).createApiToken(name, 'admin', { replace: true })).token;
 
 /** A request to the TCP port. With a body it is a POST. */
 export function request(

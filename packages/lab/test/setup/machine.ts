@@ -48,8 +48,13 @@ export class Machine {
   }
 
   raftwall(...args: readonly string[]): Promise<string> {
+    return this.raftwallWithInput('', ...args);
+  }
+
+  raftwallWithInput(input: string, ...args: readonly string[]): Promise<string> {
     return this.namespace.exec('env', [...this.#variables, this.#cli, ...args], {
       timeoutMs: 90_000 * slowdown,
+      input,
     });
   }
 

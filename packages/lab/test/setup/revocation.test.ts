@@ -25,7 +25,7 @@ const config = (n: number) => ['--config', path(n, 'etc/raftwall/raftwall.yaml')
 const tryJoin = (token: string): string => joinAs(4, token, '--dry-run').stderr;
 const readStatus = (n: number, token: string): number => request(n, token, '/v1/status').status;
 const createWith = (n: number, token: string, name: string) =>
-  request(n, token, '/v1/api-tokens', { name, role: 'admin' });
+  request(n, token, '/v1/api-tokens', { name, role: 'admin', replace: true });
 const problemsOf = async (n: number) =>
   (await client(n).status()).health?.problems.map((it) => it.message).join('\n');
 

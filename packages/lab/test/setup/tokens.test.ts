@@ -117,9 +117,10 @@ it('one API token and the printed scrape job work on every member, until the tok
     inside([...client, authorization.credentials, dashboard, ...metrics]).stdout;
   expect(dashboard).toBe('https://127.0.0.2:7680/');
   expect(statuses()).toBe('200,200,200,200\n');
-  expect(on(1, 'api-token', 'create').stderr).toMatch(/earlier token prometheus no longer works/);
+  const replace = ['api-token', 'create', '--replace'];
+  expect(on(1, ...replace).stderr).toMatch(/earlier token prometheus no longer works/);
   expect(statuses()).toBe('200,401,401,401\n');
-  authorization.credentials = JSON.parse(on(1, 'api-token', 'create', '--json').stdout).token;
+  authorization.credentials = JSON.parse(on(1, ...replace, '--json').stdout).token;
   expect(statuses()).toBe('200,200,200,200\n');
   expect(on(3, 'api-token', 'revoke', 'prometheus').status).toBe(0);
   expect(statuses()).toBe('200,401,401,401\n');

@@ -81,11 +81,11 @@ export class DebianSite extends Site {
     await this.powerOff(name);
   }
 
-  /** Types a step. The word TOKEN stands for the last token that was created. @returns the output of each machine */
+  /** Types a step. `raftwall join` gets the last token that was created. @returns the output of each machine */
   async take({ where, script }: Step): Promise<string[]> {
     const machines = where === 'every' ? [...this.machines.values()] : [this.on(where)];
-    const typed = script.replace(/\bTOKEN\b/, this.#token);
-    const outputs = await Promise.all(machines.map((machine) => machine.run(typed)));
+    const answers = script.includes('raftwall join') ? [this.#token, 'y'] : ['y'];
+    const outputs = await Promise.all(machines.map((machine) => machine.run(script, answers)));
     this.#token = /^rw1\.\S+/m.exec(outputs[0]!)?.[0] ?? this.#token;
     return outputs;
   }

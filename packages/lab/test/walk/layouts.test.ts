@@ -27,7 +27,7 @@ async function join(site, name, through, flags = '') {
   await site.take({ where: through, script: 'raftwall token create' });
   await site.take({
     where: name,
-    script: `raftwall join TOKEN --id ${name} --address 10.77.0.${name.at(-1)} ${flags}`,
+    script: `raftwall join --id ${name} --address 10.77.0.${name.at(-1)} ${flags}`,
   });
 }
 

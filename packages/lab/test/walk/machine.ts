@@ -67,11 +67,11 @@ export class Machine {
     return this.#init;
   }
 
-  /** Runs a script as root, and answers its question with yes. @returns its standard output */
-  run(script: string): Promise<string> {
+  /** Runs a script as root, and answers its questions. @returns its standard output */
+  run(script: string, answers: readonly string[] = ['y']): Promise<string> {
     return run('nsenter', ['--all', '--target', this.#init, ...login(script)], {
       timeoutMs: STEP_MS,
-      input: 'y\n',
+      input: `${answers.join('\n')}\n`,
     });
   }
 

@@ -63,7 +63,7 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
 
   await fw1().run('raftwall init --trial --name edge --id fw1 --address 10.77.0.1');
   await site.take({ where: 'fw1', script: 'raftwall token create' });
-  await site.take({ where: 'fw2', script: 'raftwall join TOKEN --id fw2 --address 10.77.0.2' });
+  await site.take({ where: 'fw2', script: 'raftwall join --id fw2 --address 10.77.0.2' });
   for (const it of [fw1(), fw2()])
     await health(it).toMatchObject({ problems: [], summary: expect.stringContaining('trial') });
   await site.shutDown('fw2');
