@@ -332,6 +332,11 @@ const HealthProblemSchema = Type.Object({
   peers: Type.Optional(
     Type.Array(Type.String(), { description: 'The other members that it concerns.' }),
   ),
+  sides: Type.Optional(
+    Type.Array(Type.Array(Type.String()), {
+      description: 'Of a difference: the members that were compared, in groups that agree.',
+    }),
+  ),
   inProgress: Type.Optional(
     Type.Boolean({
       description: 'A change in `health.planned` explains it, so it is only a warning.',

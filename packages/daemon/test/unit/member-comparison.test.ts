@@ -58,6 +58,7 @@ it('a difference ends as soon as the rules are equal, although a reload goes on'
     code: 'rules-differ',
     reason: 'nat',
     peers: ['fw1', 'fw2'],
+    sides: [['fw1'], ['fw2']],
     message: expect.stringContaining('The table is empty on fw2.'),
   };
   expect(await compare()).toMatchObject([difference]);

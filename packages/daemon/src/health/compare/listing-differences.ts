@@ -15,8 +15,8 @@ interface Pair {
   readonly name: string;
   readonly left: Side;
   readonly right: Side;
-  /** The members of both sides. */
-  readonly peers: readonly string[];
+  /** The members of each side. */
+  readonly sides: readonly (readonly string[])[];
   /** The difference surely does not affect forwarded traffic. */
   readonly isLocal: boolean;
   /** The rules that do, if they are known. */
@@ -48,7 +48,7 @@ export class ListingDifferences {
     const blocklists = new Set([...profiles.values()].flatMap((it) => it.blocklists));
     const pairs = [...this.#pairs(profiles, 'tables'), ...this.#pairs(profiles, 'sets')];
     for (const pair of pairs.sort((a, b) => Number(a.isLocal) - Number(b.isLocal))) {
-      const { part, name, left, right, isLocal } = pair;
+      const { part, name, left, right, sides, isLocal } = pair;
       const worst = isLocal
         ? 'local-difference'
         : part === 'tables'
@@ -72,7 +72,7 @@ export class ListingDifferences {
             code,
             null,
             `${subject} differ${isLocal ? ', with no effect on forwarded packets' : ''}. ${text}${remark}`,
-            { peers: pair.peers, reason: isNat(pair, found) ? 'nat' : undefined },
+            { peers: sides.flat().sort(), sides, reason: isNat(pair, found) ? 'nat' : undefined },
           ),
         );
     }
@@ -106,7 +106,7 @@ export class ListingDifferences {
           name,
           left: this.#side(lefts, first![0]),
           right: this.#side(rights, digest),
-          peers: [...lefts, ...rights].sort(),
+          sides: [lefts, rights],
           isLocal: compared.length > 0 && risky === undefined,
           forwarded:
             risky && part === 'tables'

@@ -52,7 +52,8 @@ export function valueProblems(profiles: Profiles): Problem[] {
     if (code === undefined || text === null || (main !== name && textOf(main) === text)) return [];
     const reason = reasons.find(([pattern]) => pattern.test(name))?.[1];
     const peers = [...profiles.keys()].sort();
-    return problem(code, null, `${name.replace(/^\w+ /, '')}: ${text}.`, { reason, peers });
+    const sides = groupsBy(profiles, (it) => it.values[name]).map(([, members]) => members);
+    return problem(code, null, `${name.replace(/^\w+ /, '')}: ${text}.`, { reason, peers, sides });
   });
   return codes.flatMap(([, code]) => found.filter((it) => it.code === code).slice(0, PROBLEMS_MAX));
 }
@@ -89,6 +90,7 @@ export function vipProblems(profiles: Profiles): Problem[] {
         'vips-differ',
         null,
         `The VIP ${vip} is in keepalived.conf on ${having}, but not on ${lacking}.`,
+        { sides: [...groups.values()] },
       );
     });
 }

@@ -49,6 +49,7 @@ export function interfaceProblems(profiles: Profiles): Problem[] {
       'interfaces-differ',
       null,
       `The interface of the VIP ${vip} has different numbers of rules: ${texts.join('; ')}.`,
+      { sides: groups.map(({ ids }) => ids) },
     );
   });
   return problems.slice(0, PROBLEMS_MAX);

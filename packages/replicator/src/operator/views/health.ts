@@ -11,6 +11,8 @@ export interface Problem {
   readonly reason?: string;
   /** The other members that it concerns. */
   readonly peers?: readonly string[];
+  /** Of a difference: the members that were compared, in groups that agree. */
+  readonly sides?: readonly (readonly string[])[];
   /** A change in `Health.planned` explains it. Until that is overdue, it is a warning without a log line or an alert. */
   readonly inProgress?: boolean;
   readonly message: string;

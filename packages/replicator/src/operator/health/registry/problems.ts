@@ -64,6 +64,7 @@ export function isAmong(
 export interface FactDetails {
   readonly reason?: string | undefined;
   readonly peers?: readonly string[] | undefined;
+  readonly sides?: Problem['sides'];
   /** Replaces that of the registry, where the check knows the exact change to make. */
   readonly remedy?: string | undefined;
 }
@@ -80,12 +81,13 @@ export function problem(
   message: string,
   details: FactDetails = {},
 ): Problem {
-  const { reason, peers = [] } = details;
+  const { reason, peers = [], sides } = details;
   const fact = {
     code,
     member,
     ...(reason !== undefined && { reason }),
     ...(peers.length > 0 && { peers }),
+    ...(sides !== undefined && { sides }),
   };
   const { severity, cause, remedy } = { ...problemKinds[code], ...rowOf(fact) };
   return { ...fact, severity, message, cause, remedy: details.remedy ?? remedy };
