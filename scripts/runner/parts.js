@@ -47,7 +47,16 @@ const gateSuites = [
   { name: 'parity', only: ['one-firewall'] },
   { name: 'kernel', except: ['ruleset-watch', 'capture-fixtures'] },
   { name: 'release', only: ['public-names', 'stored-data'] },
-  { name: 'dashboard', only: ['browser/page', 'browser/documentation'] },
+  {
+    name: 'dashboard',
+    only: [
+      'browser/page',
+      'browser/token',
+      'browser/stale',
+      'browser/answers',
+      'browser/documentation',
+    ],
+  },
   { name: 'process', only: ['chaos-of-three', 'partitions'] },
   { name: 'core', flags: ['--coverage'] },
 ];

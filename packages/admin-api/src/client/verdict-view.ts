@@ -1,6 +1,7 @@
 // What the command line and the dashboard share to show the verdict. It runs in browsers too.
 import type { FlowExplanation, Health } from '@raftwall/replicator';
 
+export { stateNames } from '@raftwall/netlink/constants';
 export { durationText, outageText } from './duration-text.ts';
 
 /** Never `ok` while sessions are not safe, although the alarm may still wait. */

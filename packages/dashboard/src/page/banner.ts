@@ -2,42 +2,52 @@ import type { NodeStatus } from '@raftwall/admin-api/client';
 import { badge, byId, element, sign, withCode } from './common/dom.ts';
 import { clockText } from './common/format.ts';
 import { Place } from './common/place.ts';
-import type { Link } from './node-feed.ts';
+import type { Link } from './live/freshness.ts';
 import { type Reason, type Verdict, verdictOf } from './verdict.ts';
 
 /** The top of every view: the node, the connection to it, and its verdict. */
 export class Banner {
-  readonly #verdict = new Place(byId('verdict', HTMLElement), verdictText);
-  readonly #link = byId('link', HTMLElement);
+  readonly #section = byId('verdict', HTMLElement);
+  readonly #verdict = new Place(this.#section, verdictText);
+  readonly #link = new Place(byId('link', HTMLElement), linkBadge);
+  readonly #place = byId('place', HTMLElement);
+  readonly #announcer = byId('announcer', HTMLElement);
   #headline = '';
-  #lastAnswerMs = Date.now();
+
+  /** @param signal clears the header, which outlasts a session */
+  constructor(signal: AbortSignal) {
+    this.#showKind('connecting');
+    signal.addEventListener('abort', () => {
+      this.#showKind('token-wanted');
+      this.#place.textContent = '';
+      this.#announcer.textContent = '';
+      document.title = 'raftwall';
+    });
+  }
 
   showLink(link: Link): void {
-    const [tone, text] = LINK_BADGES[link.kind];
-    this.#link.className = `badge ${tone}`;
-    this.#link.replaceChildren(sign(tone), text);
-    document.body.dataset['link'] = link.kind;
-    if (link.kind === 'live') this.#lastAnswerMs = Date.now();
-    if (link.kind === 'lost') {
-      const headline = `No answer since ${clockText(this.#lastAnswerMs)}; the data below is stale`;
-      this.#showVerdict({ tone: 'bad', headline, reasons: [{ text: link.reason }] });
-    }
+    this.#showKind(link.kind);
+    if (link.kind !== 'live') this.#showVerdict(linkVerdict(link));
   }
 
   showStatus(status: NodeStatus): void {
-    byId('place', HTMLElement).textContent =
-      `${status.cluster} · ${status.node} · ${status.version}`;
+    this.#place.textContent = `${status.cluster} · ${status.node} · ${status.version}`;
     document.title = `${status.node} – raftwall`;
     this.#showVerdict(verdictOf(status));
   }
 
+  #showKind(kind: keyof typeof LINK_BADGES): void {
+    document.body.dataset['link'] = kind;
+    this.#link.show(kind);
+  }
+
   #showVerdict(verdict: Verdict): void {
-    byId('verdict', HTMLElement).dataset['tone'] = verdict.tone;
+    this.#section.dataset['tone'] = verdict.tone;
     this.#verdict.show(verdict);
     // Heard once when it changes, not whenever a number does.
     if (verdict.headline === this.#headline) return;
     this.#headline = verdict.headline;
-    byId('announcer', HTMLElement).textContent = [
+    this.#announcer.textContent = [
       verdict.headline,
       ...verdict.reasons.map(({ text }) => text),
     ].join(' ');
@@ -51,6 +61,25 @@ const LINK_BADGES = {
   'token-wanted': ['warning', 'token needed'],
 } as const;
 
+function linkBadge(kind: keyof typeof LINK_BADGES): HTMLElement[] {
+  const [tone, text] = LINK_BADGES[kind];
+  return [badge(tone, text)];
+}
+
+/** It takes the place of the node's verdict while that is not current. */
+function linkVerdict(link: Exclude<Link, { kind: 'live' }>): Verdict {
+  const time = link.answeredAtMs === null ? null : clockText(link.answeredAtMs);
+  if (link.kind === 'connecting') {
+    const age = time === null ? '' : ` The data below is from ${time}.`;
+    return { tone: 'plain', headline: `Loading the status.${age}`, reasons: [] };
+  }
+  return {
+    tone: 'bad',
+    headline: time === null ? 'No answer yet' : `No answer since ${time}; the data below is stale`,
+    reasons: link.reason === null ? [] : [{ text: link.reason }],
+  };
+}
+
 function verdictText({ tone, headline, reasons }: Verdict): HTMLElement[] {
   const text = element('p', {}, sign(tone), element('strong', {}, headline));
   if (reasons.length === 0) return [text];
@@ -61,7 +90,14 @@ function reasonItems(reason: Reason, at: number): HTMLElement[] {
   const effects = (reason.consequences ?? []).map((it) => reasonItem(it, 'effect'));
   const item = reasonItem(reason, at === 0 ? 'first' : 'later');
   if (effects.length === 0) return [item];
-  return [item, element('li', { class: 'effects' }, element('ul', {}, ...effects))];
+  return [
+    item,
+    element(
+      'li',
+      { class: 'effects', 'data-id': `effects of ${reason.code}` },
+      element('ul', {}, ...effects),
+    ),
+  ];
 }
 
 function reasonItem(
@@ -81,5 +117,9 @@ function reasonItem(
     element('summary', {}, severity, ' ', message),
     element('small', {}, ...withCode(advice), ` [${code}]`),
   );
-  return element('li', { [isAdvice ? 'data-advice' : 'data-problem']: code }, details);
+  return element(
+    'li',
+    { 'data-id': code, [isAdvice ? 'data-advice' : 'data-problem']: code },
+    details,
+  );
 }

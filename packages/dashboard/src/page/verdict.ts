@@ -8,7 +8,7 @@ import { plannedText, verdictLevel } from '@raftwall/admin-api/internal/client';
 
 /** The top of the page. */
 export interface Verdict {
-  readonly tone: 'good' | 'warning' | 'bad';
+  readonly tone: 'good' | 'warning' | 'bad' | 'plain';
   readonly headline: string;
   /** The worst first. */
   readonly reasons: readonly Reason[];
@@ -19,7 +19,7 @@ export interface Reason {
   readonly isPlanned?: boolean;
   /** Of a problem that the node reports. */
   readonly code?: string;
-  readonly tone?: Verdict['tone'] | 'plain';
+  readonly tone?: Verdict['tone'];
   readonly advice?: string;
   readonly consequences?: readonly Reason[];
 }

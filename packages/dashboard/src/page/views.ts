@@ -6,15 +6,11 @@ type ViewName = (typeof NAMES)[number];
 
 /** Shows the view that the URL's fragment names, so that bookmarks and the back button work. */
 export class Views {
-  readonly #onChange: () => void;
   #current: ViewName = 'overview';
 
-  constructor(onChange: () => void) {
-    this.#onChange = onChange;
-  }
-
-  start(): void {
-    addEventListener('hashchange', () => this.#follow());
+  constructor(signal: AbortSignal) {
+    // Unlike `hashchange`, it also fires between two entries whose searches differ.
+    addEventListener('popstate', () => this.#follow(), { signal });
     this.#follow();
   }
 
@@ -43,6 +39,5 @@ export class Views {
       byId(`${name}-link`, HTMLElement).setAttribute('aria-current', isCurrent ? 'page' : 'false');
     }
     scrollTo(0, 0);
-    this.#onChange();
   }
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { sampleFlow } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { open, server, usePages } from '../support/page-suite.ts';
-import { night, scenes } from '../support/scenes.ts';
+import { mixedExplanation, night, scenes } from '../support/scenes.ts';
 
 usePages();
 
@@ -34,18 +34,21 @@ it.each(['light', 'dark'])(
   { tags: ['long'] },
   async (colorScheme) => {
     server.node.table = [wideFlow, sampleFlow()];
+    const { key } = mixedExplanation().flows[0].flow;
     const loss = {
       reason: 'nat-to-firewall',
       cause: `It has NAT to ${host}4.`,
       remedy: 'Use a VIP.',
     };
     server.node.explained = {
-      matched: 1,
-      flows: [{ flow: wideFlow, survives: false, members: ['fw1'], ...loss }],
+      matched: 300,
+      flows: [{ flow: { ...wideFlow, key }, survives: false, members: ['fw1'], ...loss }],
       unanswered: [],
     };
     const watched = await open({ view: 'flows', colorScheme });
     const { page } = watched;
+    await page.locator('#filter').fill('tcp');
+    await page.locator('#unreplicated-rows tr').first().waitFor();
     await page.locator('#talkers li').first().waitFor();
     await page.locator('#flow-rows button').first().waitFor();
     await expectFit(watched);

@@ -1,6 +1,3 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { sampleFlow } from '../../../admin-api/test/fixtures/fake-node.ts';
@@ -90,7 +87,7 @@ describe('what the page shows', () => {
     expect(await textOf(page, '#timeline [data-kind]')).toBe(`03:12:00${shown}○${shown.repeat(3)}`);
     expect(await textOf(page, '#timeline .day')).toBe('Friday, 2026-01-02');
     expect(await textOf(page, '#timeline-warnings')).toContain(shown);
-    await expect.poll(() => server.node.listeners.size).toBe(1);
+    await page.locator('#raft-link').click();
     server.node.emit({ atMs: 0, kind: 'activation', message: text, details: { node: text } });
     expect(await textOf(page, '#node-events .message')).toBe(`${shown} node=${shown}`);
     expect(await page.locator('main img').count()).toBe(0);
@@ -228,7 +225,7 @@ describe('flows', () => {
     server.node.explained = { matched: 1, flows: [survivor], unanswered: [] };
     await page.locator('#flow-rows [data-label=To]').click();
     expect(await textOf(page, '#explanation dl')).toMatch(/^Survives● yesIn kernelfw1 and fw2/);
-    expect(server.node.explainQueries).toMatchObject([{ key: flow.key }]);
+    expect(server.node.explainQueries).toContainEqual(expect.objectContaining({ key: flow.key }));
     await page.keyboard.press('Escape');
     await page.locator('#filter').fill('tcp nonsense');
     await expect.poll(() => textOf(page, '#filter-fault')).toMatch(/“nonsense” is not an address/);
@@ -276,15 +273,10 @@ describe('when the node is away', () => {
 
 describe('where tokens are wanted', () => {
   it('one is asked for, kept for the tab alone, sent, and forgotten on demand', async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'raftwall-tokens-'));
-    const tokensFile = join(directory, 'tokens');
-    const hash = '2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b';
-    await writeFile(tokensFile, `eve reader sha256:${hash}\n`);
-    await server.halt();
-    await server.restart(tokensFile);
+    await server.requireToken('secret');
     const page = await browser.newPage();
     await page.goto(server.origin);
-    await page.locator('#token-dialog[open]').waitFor();
+    await page.locator('#token:focus').waitFor();
     expect(await page.locator('[data-firewall]').count()).toBe(0);
     await page.locator('#token').fill('wrong');
     await page.keyboard.press('Enter');
@@ -292,7 +284,7 @@ describe('where tokens are wanted', () => {
     await page.locator('#token').fill('secret');
     await page.keyboard.press('Enter');
     await page.locator('[data-firewall]').first().waitFor();
-    expect(await page.locator('#token-dialog[open]').count()).toBe(0);
+    expect(await page.locator('#token').isVisible()).toBe(false);
     await page.locator('#timeline li').waitFor();
     await page.keyboard.press('2');
     await page.locator('#flow-rows tr', { hasText: 'ESTABLISHED' }).first().waitFor();
@@ -306,10 +298,9 @@ describe('where tokens are wanted', () => {
     await page.reload();
     await page.locator('#flow-rows tr').first().waitFor();
     await page.locator('#token-button').click();
-    await page.locator('#token-dialog[open]').waitFor();
+    await page.locator('#token:focus').waitFor();
     expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
     await page.close();
-    await rm(directory, { recursive: true });
   });
 });
 

@@ -8,21 +8,13 @@ usePages();
 it('typing opens the flows, and an error stays until it is fixed', { tags: ['long'] }, async () => {
   const { page } = await open();
   await page.locator('#filter').pressSequentially('10.0.0.256');
-  await page.getByText(/^endpoints must be .*"10.0.0.256"/).waitFor();
-  expect(await page.locator('#flow-table').isVisible()).toBe(false);
+  await page.getByText(/^Could not list the flows: endpoints must be .*"10.0.0.256"/).waitFor();
+  expect(await page.locator('#flow-rows tr').count()).toBe(0);
   await page.locator('#filter').fill('22');
-  await page.locator('#flow-table').waitFor();
+  await page.locator('#flow-rows tr').first().waitFor();
   await page.locator('#filter').fill('server');
   await sleep(2_500);
   expect(await textOf(page, '#filter-fault')).toMatch(/^“server” is not/);
-});
-
-it('a search without a result can go on in the kernel', { tags: ['long'] }, async () => {
-  const { page } = await open();
-  await page.locator('#filter').fill('udp 53');
-  await page.getByText('Search the unreplicated flows too').click();
-  await page.getByText('The active firewall has no such connection.').waitFor();
-  expect(server.node.explainQueries).toMatchObject([{ proto: 'udp', endpoints: '53' }]);
 });
 
 it('a flow keeps the focus through updates, and a refused explain has its reason', {
@@ -79,10 +71,10 @@ it('one search at a time, and no word of a node that is busy for a moment', {
   await expect.poll(() => lists.refused).toBe(1);
   const faults = new Set<string>();
   const count = async () => {
-    faults.add(await textOf(page, '#filter-fault'));
+    for (const it of await page.locator('#flows-view .fault').allTextContents()) faults.add(it);
     return textOf(page, '#flow-count');
   };
   await expect.poll(count).toBe('1–1');
-  expect([...faults]).toEqual(['']);
+  expect([...faults].filter((it) => it !== '')).toEqual([]);
   expect(lists.atOnce).toBe(1);
 });

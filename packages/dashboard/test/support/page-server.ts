@@ -1,4 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { createHash } from 'node:crypto';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { AdminApi, NodeRegistry } from '@raftwall/admin-api';
@@ -19,6 +20,7 @@ export class PageServer {
   history = [];
   events: TimelineEvent[] = [];
   warnings: string[] = [];
+  timelineError: Error | null = null;
   /** Metrics of the node. */
   readonly #registry = new NodeRegistry().registry;
   readonly #directory: string;
@@ -50,6 +52,15 @@ export class PageServer {
     this.#port = this.#api.port ?? 0;
   }
 
+  /** From now on it accepts only this token. */
+  async requireToken(token: string): Promise<void> {
+    const tokensFile = join(this.#directory, 'tokens');
+    const hash = createHash('sha256').update(token).digest('hex');
+    await writeFile(tokensFile, `dashboard reader sha256:${hash}\n`);
+    await this.halt();
+    await this.restart(tokensFile);
+  }
+
   /** A proposal of the node was applied after so long. */
   commitAfter(seconds: number): void {
     const histogram = this.#registry.getSingleMetric('raftwall_raft_proposal_seconds');
@@ -79,6 +90,7 @@ export class PageServer {
         share: unlimitedShare(),
         charts: { samples: () => this.history },
         timeline: async ({ untilMs = Number.POSITIVE_INFINITY, limit }) => {
+          if (this.timelineError !== null) throw this.timelineError;
           const events = this.events.filter(({ atMs }) => atMs <= untilMs);
           const truncated = events.length > limit;
           return { events: events.slice(-limit), truncated, members: [], warnings: this.warnings };
@@ -101,4 +113,9 @@ export function wellStatus(active = 'fw1', changes: Partial<NodeStatus> = {}): N
     coverage: fullCoverage(),
     ...changes,
   });
+}
+
+/** What a node throws to have the API refuse with this code. */
+export function refusal(code: string, message: string): Error {
+  return Object.assign(new Error(message), { code });
 }

@@ -1,7 +1,13 @@
-import type { MemberStatus, NodeStatus, TimelineEvent } from '@raftwall/admin-api/client';
+import type {
+  Explanation,
+  MemberStatus,
+  NodeStatus,
+  TimelineEvent,
+} from '@raftwall/admin-api/client';
 import {
   problem,
   sampleCoverage,
+  sampleFlow,
   sampleStatus,
 } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { wellStatus } from './page-server.ts';
@@ -80,10 +86,43 @@ function deadPort(count: number): NodeStatus {
   return cluster(members, {}, [problem('path-failed', 'fw2', `${message}.`)]);
 }
 
+/** @param sides the members that have the same rules */
+export function rulesDiffer(...sides: string[][]): NodeStatus {
+  const peers = sides.flat().sort();
+  const message = `The rules of ip filter differ. Only ${sides[1]} has: -A FORWARD -p tcp --dport 8443 -j DROP`;
+  const found = problem('rules-differ', null, message, { peers, sides });
+  return cluster(
+    peers.map(() => ({})),
+    {},
+    [found],
+  );
+}
+
+/** One client has a connection that survives, and a masqueraded one. */
+export function mixedExplanation(): Explanation {
+  const { original, reply } = sampleFlow();
+  const masqueraded = sampleFlow({
+    key: '02060000c0a80002c0a801029c4120fb',
+    original: { ...original, sport: 40_001, dport: 8443 },
+    reply: { ...reply, dst: '192.168.1.11', sport: 8443, dport: 40_001 },
+  });
+  const loss = { reason: 'nat-to-firewall', cause: 'It has NAT.', remedy: 'Use a VIP.' } as const;
+  const noLoss = { reason: null, cause: null, remedy: null };
+  return {
+    matched: 2,
+    flows: [
+      { flow: masqueraded, survives: false, members: ['fw1'], ...loss },
+      { flow: sampleFlow(), survives: true, members: ['fw1', 'fw2'], ...noLoss },
+    ],
+    unanswered: [],
+  };
+}
+
 export const scenes = {
   'a healthy pair': () => cluster([{}, {}]),
   'a member down': memberDown,
   'a dead port': () => deadPort(2),
+  'different rules': () => rulesDiffer(['fw1'], ['fw2']),
   '200 interfaces': () => deadPort(200),
   'a member of 0.4.0': () =>
     cluster([{}, { version: '0.4.0', paths: undefined, addresses: ['10.0.0.3'] }]),

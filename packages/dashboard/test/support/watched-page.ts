@@ -29,6 +29,11 @@ export function launchBrowser(executablePath = CHROMIUM): Promise<Browser> {
   const args = [
     '--no-sandbox',
     '--disable-dev-shm-usage',
+    // It reaches only loopback and the lab's member link, and looks up no name.
+    '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE 10.77.0.*',
+    '--disable-background-networking',
+    '--disable-component-update',
+    '--disable-quic',
     `--disable-features=${DISABLED_FEATURES.join()}`,
   ];
   return chromium.launch({ executablePath, args });
@@ -40,6 +45,8 @@ export interface WatchOptions {
   readonly viewport?: { readonly width: number; readonly height: number };
   /** Allows `skipToNextPoll`. */
   readonly skipsTime?: boolean;
+  /** Entered when the page asks for it. */
+  readonly token?: string;
 }
 
 /** Moves the page's clock on by the two seconds within which it polls the status, the metrics and the flows. */
@@ -77,9 +84,11 @@ export class WatchedPage {
       colorScheme = 'light',
       viewport = { width: 1280, height: 900 },
       skipsTime = false,
+      token,
     }: WatchOptions = {},
   ): Promise<WatchedPage> {
-    const page = await browser.newPage({ colorScheme, viewport });
+    // As an operator does who accepts the warning about the cluster's own CA.
+    const page = await browser.newPage({ colorScheme, viewport, ignoreHTTPSErrors: true });
     const watched = new WatchedPage(page, origin);
     if (skipsTime) await page.clock.install();
     await page.addInitScript(() => {
@@ -88,8 +97,28 @@ export class WatchedPage {
       });
     });
     await page.goto(view ? `${origin}/#${view}` : origin);
+    if (token !== undefined) await watched.enterToken(token);
     await page.locator('[data-firewall]').first().waitFor({ state: 'attached' });
     return watched;
+  }
+
+  async enterToken(token: string): Promise<void> {
+    await this.page.locator('#token').fill(token);
+    await this.page.keyboard.press('Enter');
+  }
+
+  /** The texts that an operator sees in the color of a healthy state. */
+  greenTexts(): Promise<string[]> {
+    return this.page.evaluate(() => {
+      // A modal dialog is painted apart from its parent.
+      const isGray = (it: Element | null): boolean =>
+        it !== null &&
+        (getComputedStyle(it).filter.includes('grayscale') ||
+          (!it.matches(':modal') && isGray(it.parentElement)));
+      return [...document.querySelectorAll('.good, [data-tone=good]')]
+        .filter((it) => it.checkVisibility() && !isGray(it))
+        .map((it) => it.textContent ?? '');
+    });
   }
 
   /** The visible elements that leave the window sideways, or are narrower than their content. */

@@ -24,6 +24,17 @@ describe('the filter', () => {
     },
   );
 
+  it.each([
+    ['Established', { state: 'ESTABLISHED' }],
+    ['Closing', { state: 'CLOSING' }],
+    ['tcp TCP/8443', { proto: 'tcp', dport: 8443 }],
+    ['zone 3 0x1f', { zone: 3, mark: 31 }],
+    ['from 192.0.2.1:5 to [fd00::1]:80', { endpoints: '192.0.2.1:5,[fd00::1]:80' }],
+    ['udp 10.0.0.1:5 → 10.0.0.2:53', { proto: 'udp', endpoints: '10.0.0.1:5,10.0.0.2:53' }],
+  ])('takes %s, as it is typed or copied from the page', (text, query) => {
+    expect(parseFilter(text).query).toEqual(query);
+  });
+
   it('has the filters of the command line', () => {
     expect(parseFilter('nat-port=57938 --reply-src=::1 esp established').query).toEqual({
       natPort: 57_938,
@@ -39,6 +50,7 @@ describe('the filter', () => {
     ['constructor=1', /^constructor is not a filter/],
     ['tcp proto=udp', 'proto is given twice'],
     ['dport=65536', '“65536” is not a valid dport'],
+    ['tcp/65536', '“65536” is not a valid dport'],
     ['mark=-1', '“-1” is not a valid mark'],
     ['src=home', '“home” is not a valid src'],
     ['zone=', '“” is not a valid zone'],

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import {
   clockText,
   compactText,
@@ -9,7 +9,6 @@ import {
   pluralText,
   remainingText,
 } from '../../src/page/common/format.ts';
-import { Repeater } from '../../src/page/common/repeater.ts';
 import { shortcutOf } from '../../src/page/shortcut.ts';
 import { TimedTransport } from '../../src/page/timed-transport.ts';
 
@@ -58,52 +57,4 @@ it('requests get a time limit, but streams keep the signal that they have', asyn
   await expect(transport.send({ path: '/b' })).rejects.toThrow('not sent');
   expect(signals[0]).toBe(own);
   await expect.poll(() => signals[1]?.aborted).toBe(true);
-});
-
-describe('a repeater', () => {
-  beforeEach(() => void vi.useFakeTimers());
-  afterEach(() => void vi.useRealTimers());
-
-  let paused = false;
-  const options = { intervalMs: 1000, isPaused: () => paused };
-
-  it('runs at once, then again an interval after the end of each run', async () => {
-    paused = false;
-    const task = vi.fn(() => new Promise<void>((resolve) => setTimeout(resolve, 300)));
-    new Repeater(options, task).trigger();
-    expect(task).toHaveBeenCalledTimes(1);
-    await vi.advanceTimersByTimeAsync(1299);
-    expect(task).toHaveBeenCalledTimes(1);
-    await vi.advanceTimersByTimeAsync(1);
-    expect(task).toHaveBeenCalledTimes(2);
-  });
-
-  it('asked for while it runs, runs once more, right after, and never twice at a time', async () => {
-    paused = false;
-    let running = 0;
-    let most = 0;
-    const task = vi.fn(async () => {
-      most = Math.max(most, ++running);
-      await new Promise<void>((resolve) => setTimeout(resolve, 300));
-      running -= 1;
-    });
-    const repeater = new Repeater(options, task);
-    for (let i = 0; i < 5; i += 1) repeater.trigger();
-    await vi.advanceTimersByTimeAsync(300);
-    expect(task).toHaveBeenCalledTimes(2);
-    await vi.advanceTimersByTimeAsync(900);
-    expect(task).toHaveBeenCalledTimes(2);
-    expect(most).toBe(1);
-  });
-
-  it('paused, does nothing until it is asked again or the pause is over', async () => {
-    paused = true;
-    const task = vi.fn(() => Promise.resolve());
-    new Repeater(options, task).trigger();
-    await vi.advanceTimersByTimeAsync(5000);
-    expect(task).not.toHaveBeenCalled();
-    paused = false;
-    await vi.advanceTimersByTimeAsync(1000);
-    expect(task).toHaveBeenCalledTimes(1);
-  });
 });

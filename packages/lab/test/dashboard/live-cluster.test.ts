@@ -45,9 +45,11 @@ async function expectFailoverSeen(watched: WatchedPage, { cluster, holder, survi
   // Two firewalls may be MASTER for a moment, and the one that was first need not be the one that stays.
   const heir = await cluster.waitActive();
   await page.locator(carrier(heir.id)).waitFor();
+  await page.locator('#raft-link').click();
   // It may have become active more than once until that was settled.
   const activation = page.locator('#node-events li', { hasText: `${node} is the active node` });
-  await activation.first().waitFor({ state: 'attached' });
+  await activation.first().waitFor();
+  await page.locator('#overview-link').click();
   await page
     .locator('#timeline [data-kind=failover]', { hasText: new RegExp(`${node}.*${holder.id}`) })
     .first()

@@ -1,9 +1,10 @@
-/** Shows a model. Children whose markup is unchanged stay, and so do their selection, scroll position and open details. */
+/**
+ * Shows a model by changing the elements that are there, so that the focus, a selection, scroll positions and open details stay.
+ * An element with a `data-id` is reused only for the same one.
+ */
 export class Place<T> {
   readonly #holder: Element;
   readonly #render: (model: T) => readonly Element[];
-  /** Of each child, as it was rendered. */
-  readonly #markup = new WeakMap<Element, string>();
 
   constructor(holder: Element, render: (model: T) => readonly Element[]) {
     this.#holder = holder;
@@ -11,32 +12,71 @@ export class Place<T> {
   }
 
   show(model: T): void {
-    const holder = this.#holder;
-    const focused = holder.querySelector<HTMLElement>('[data-key]:focus');
-    const children = this.#reuse(this.#render(model));
-    for (const child of [...holder.children]) if (!children.includes(child)) child.remove();
-    for (const [at, child] of children.entries()) {
-      const present = holder.children.item(at);
-      if (present !== child) holder.insertBefore(child, present);
-    }
-    if (focused !== null && focused !== document.activeElement)
-      this.#focus(focused.dataset['key']!);
+    const focused = this.#holder.querySelector<HTMLElement>(':focus');
+    updateChildren(this.#holder, this.#render(model));
+    // An element that has moved has lost the focus.
+    if (focused !== document.activeElement) focused?.focus({ preventScroll: true });
   }
+}
 
-  /** Focuses the element with this `data-key`, if there is one. */
-  #focus(key: string): void {
-    const target = this.#holder.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`);
-    target?.focus({ preventScroll: true });
+function updateChildren(parent: Node, rendered: readonly Node[]): void {
+  const unused = new Set<Node>(parent.childNodes);
+  const unchanged = match(rendered, unused, markupOf);
+  const changed = match(
+    rendered.filter((it) => !unchanged.has(it)),
+    unused,
+    identityOf,
+  );
+  for (const node of unused) parent.removeChild(node);
+  for (const [fresh, shown] of changed) update(shown, fresh);
+  for (const [at, fresh] of rendered.entries()) {
+    const child = unchanged.get(fresh) ?? changed.get(fresh) ?? fresh;
+    const present = parent.childNodes.item(at);
+    if (present !== child) parent.insertBefore(child, present);
   }
+}
 
-  #reuse(rendered: readonly Element[]): Element[] {
-    const shown = new Map([...this.#holder.children].map((it) => [this.#markup.get(it), it]));
-    return rendered.map((fresh) => {
-      const markup = fresh.outerHTML;
-      const child = shown.get(markup) ?? fresh;
-      shown.delete(markup);
-      this.#markup.set(child, markup);
-      return child;
-    });
+/** For each rendered node, takes the first unused node that has the same key. */
+function match(
+  rendered: readonly Node[],
+  unused: Set<Node>,
+  keyOf: (node: Node) => string,
+): Map<Node, Node> {
+  const byKey = new Map<string, Node[]>();
+  for (const node of unused) {
+    const key = keyOf(node);
+    byKey.set(key, [...(byKey.get(key) ?? []), node]);
   }
+  const pairs = new Map<Node, Node>();
+  for (const fresh of rendered) {
+    const shown = byKey.get(keyOf(fresh))?.shift();
+    if (shown === undefined) continue;
+    unused.delete(shown);
+    pairs.set(fresh, shown);
+  }
+  return pairs;
+}
+
+function update(shown: Node, fresh: Node): void {
+  if (!(shown instanceof Element && fresh instanceof Element)) {
+    shown.nodeValue = fresh.nodeValue;
+    return;
+  }
+  const names = new Set([...shown.getAttributeNames(), ...fresh.getAttributeNames()]);
+  // Once details are shown, only the operator opens and closes them.
+  names.delete('open');
+  for (const name of names) {
+    const value = fresh.getAttribute(name);
+    if (value === null) shown.removeAttribute(name);
+    else shown.setAttribute(name, value);
+  }
+  updateChildren(shown, [...fresh.childNodes]);
+}
+
+function markupOf(node: Node): string {
+  return node instanceof Element ? node.outerHTML : `#text ${node.nodeValue}`;
+}
+
+function identityOf(node: Node): string {
+  return `${node.nodeName} ${node instanceof Element ? node.getAttribute('data-id') : ''}`;
 }

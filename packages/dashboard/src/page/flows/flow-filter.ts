@@ -1,4 +1,5 @@
 import type { FlowQuery } from '@raftwall/admin-api/client';
+import { stateNames } from '@raftwall/admin-api/internal/client';
 
 /** What was typed into the filter: a query, or what is wrong with it. */
 export type ParsedFilter =
@@ -17,7 +18,11 @@ const PROTOCOL_NUMBERS = new Map([
 /** Only the shapes: the node checks the values. */
 const ADDRESS = /^(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f]*:[\da-f]*:[\da-f:.]*)(?:\/\d{1,3})?$/i;
 const WITH_PORT = /^(?:[\d./]+:\d+|\[[\da-f:./]+\](?::\d+)?)$/i;
-const STATE = /^(?:[A-Z][A-Z_\d]+|established|closed?|[a-z]+_\w+)$/;
+/** As the top talkers show a service: `tcp/8443`. */
+const SERVICE = /^([a-z]\w*|\d{1,3})\/(\d+)$/i;
+const MARK = /^0x[\da-f]+$/i;
+/** The page prints them between addresses, so they come along when those are copied. */
+const FILLERS = new Set(['from', 'to', '→']);
 
 const address: Reader = (text) => (ADDRESS.test(text) ? text : null);
 const name: Reader = (text) => (/^\w+$/.test(text) ? text : null);
@@ -47,7 +52,7 @@ const FILTERS = new Map<string, readonly [keyof FlowQuery, Reader]>([
 export function parseFilter(text: string): ParsedFilter {
   const query: Record<string, string | number> = {};
   const endpoints: string[] = [];
-  for (const word of text.split(/[\s,]+/).filter((it) => it !== '')) {
+  for (const word of wordsOf(text)) {
     const endpoint = endpointOf(word);
     if (endpoint !== null) {
       endpoints.push(endpoint);
@@ -58,6 +63,15 @@ export function parseFilter(text: string): ParsedFilter {
   }
   if (endpoints.length > 0) query['endpoints'] = endpoints.join(',');
   return { query, fault: null };
+}
+
+/** A service and a zone, as the page prints them, become filters. */
+function wordsOf(text: string): string[] {
+  return text
+    .replace(/\bzone\s+(?=\d)/gi, 'zone=')
+    .split(/[\s,]+/)
+    .filter((word) => word !== '' && !FILLERS.has(word.toLowerCase()))
+    .flatMap((word) => word.replace(SERVICE, 'proto=$1 dport=$2').split(' '));
 }
 
 function endpointOf(word: string): string | null {
@@ -74,9 +88,9 @@ function addCondition(query: Record<string, string | number>, word: string): str
   if (filter === undefined)
     return `${key} is not a filter; the filters are ${[...FILTERS.keys()].join(', ')}`;
   const [field, read] = filter;
-  if (field in query) return `${key} is given twice`;
   const value = read(text);
   if (value === null) return `“${text}” is not a valid ${key}`;
+  if (field in query && query[field] !== value) return `${key} is given twice`;
   query[field] = value;
   return null;
 }
@@ -85,7 +99,8 @@ function conditionOf(word: string): readonly [key: string, text: string] | null 
   const [, key, text = ''] = /^(?:--)?([a-z-]+)=(.*)$/i.exec(word) ?? [];
   if (key !== undefined) return [key.toLowerCase(), text];
   if (PROTOCOLS.has(word.toLowerCase())) return ['proto', word];
-  return STATE.test(word) ? ['state', word.toUpperCase()] : null;
+  if (MARK.test(word)) return ['mark', word];
+  return stateNames.includes(word.toUpperCase()) ? ['state', word.toUpperCase()] : null;
 }
 
 function numberUpTo(max: number): Reader {

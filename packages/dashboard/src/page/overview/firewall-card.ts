@@ -1,11 +1,14 @@
-import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
-import { badge, element } from '../common/dom.ts';
+import type { HealthProblem, MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
+import { badge, element, sign } from '../common/dom.ts';
 import { countText, lastContactText, pluralText, shortListText } from '../common/format.ts';
+import { worstTone } from '../common/member-problems.ts';
 import { Place } from '../common/place.ts';
 import { memberState } from './member-state.ts';
 import { networkList } from './networks.ts';
 
 const ADDRESSES_MAX = 4;
+/** The verdict lists all of them. */
+const PROBLEMS_MAX = 2;
 
 interface CardModel {
   readonly member: MemberStatus;
@@ -27,11 +30,20 @@ export class FirewallCard {
 function cardContent(model: CardModel): HTMLElement[] {
   const { member, status } = model;
   const { id, reachable, paths } = member;
-  const { tone, text } = memberState(member, status);
+  const { tone, text, problems = [] } = memberState(member, status);
   const head = element('div', { class: 'card-head' }, element('h2', {}, id), badge(tone, text));
   const facts = reachable ? factsOf(model) : [lastContactText(member.lastContactMs)];
   const networks = paths?.interfaces.length ? networkList(id, paths) : uncheckedNetworks(model);
-  return [head, element('p', { class: 'quiet card-facts' }, facts.join(' · ')), ...networks];
+  return [
+    head,
+    element('p', { class: 'quiet card-facts' }, facts.join(' · ')),
+    ...problems.slice(0, PROBLEMS_MAX).map(problemLine),
+    ...networks,
+  ];
+}
+
+function problemLine(problem: HealthProblem): HTMLElement {
+  return element('p', { class: 'note' }, sign(worstTone([problem])), ' ', problem.message);
 }
 
 function factsOf({ member, status }: CardModel): string[] {

@@ -22,7 +22,7 @@ function eventItem(event: TimelineEvent): HTMLElement {
   const lines = sample.map((it) => element('samp', { class: 'mono quiet' }, it));
   return element(
     'li',
-    { 'data-kind': kind },
+    { 'data-id': time, 'data-kind': kind },
     element('time', { datetime: time }, clockText(atMs)),
     element('b', {}, node),
     badge(toneOf(event), kind),

@@ -71,11 +71,17 @@ export class Charts {
   repaint(): void {
     for (const chart of this.#charts) chart.repaint();
   }
+
+  /** uPlot keeps a chart, with its data, until it is destroyed. */
+  destroy(): void {
+    for (const chart of this.#charts) chart.destroy();
+  }
 }
 
 class Chart {
   readonly #options: ChartOptions;
   readonly #plot: uPlot;
+  readonly #resizes: ResizeObserver;
   readonly #values: HTMLElement[] = [];
 
   constructor(holder: HTMLElement, options: ChartOptions) {
@@ -95,9 +101,10 @@ class Chart {
     holder.append(element('figure', {}, caption, canvas));
     const settings = plotSettings(options, { swatches, caption, width: canvas.clientWidth });
     this.#plot = new uPlot(settings, [[], ...options.lines.map(() => [])], canvas);
-    new ResizeObserver(() =>
+    this.#resizes = new ResizeObserver(() =>
       this.#plot.setSize({ width: canvas.clientWidth, height: HEIGHT }),
-    ).observe(canvas);
+    );
+    this.#resizes.observe(canvas);
   }
 
   show(samples: SampleWindow): void {
@@ -112,6 +119,11 @@ class Chart {
 
   repaint(): void {
     this.#plot.redraw(false, true);
+  }
+
+  destroy(): void {
+    this.#resizes.disconnect();
+    this.#plot.destroy();
   }
 }
 

@@ -1,6 +1,7 @@
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
 import { badge, element, row } from '../common/dom.ts';
 import { countText, lastContactText, remainingText } from '../common/format.ts';
+import { problemsOf, worstTone } from '../common/member-problems.ts';
 
 const TONES = {
   active: 'active',
@@ -19,7 +20,7 @@ export function memberRows(status: NodeStatus): HTMLTableRowElement[] {
       element('td', { 'data-label': label, class: kind }, content);
     const made = row(
       element('th', { scope: 'row' }, id, ...own),
-      badge(TONES[state], state.replace('-', ' ')),
+      stateBadge(member, status),
       cell('Raft', !reachable ? '–' : id === status.leader ? '★ leader' : role),
       cell('VRRP', Object.values(vrrp).join(', ') || '–', 'prose'),
       cell('Lag', lag === null ? '–' : countText(lag), 'number'),
@@ -31,6 +32,12 @@ export function memberRows(status: NodeStatus): HTMLTableRowElement[] {
     made.dataset['state'] = state;
     return made;
   });
+}
+
+function stateBadge({ id, state = 'unknown' }: MemberStatus, { health }: NodeStatus): HTMLElement {
+  const problems = state === 'standby' ? problemsOf(id, health) : [];
+  if (problems.length > 0) return badge(worstTone(problems), 'standby, with a problem');
+  return badge(TONES[state], state.replace('-', ' '));
 }
 
 function proofText({ proof }: MemberStatus): string {
