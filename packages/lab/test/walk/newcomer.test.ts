@@ -1,8 +1,6 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { launchBrowser } from '../../../dashboard/test/support/watched-page.ts';
 import type { Traffic } from '../../src/index.ts';
+import { launchOnWorkstation } from '../dashboard/workstation.ts';
 import { DebianSite, OWN_RULES, sharedRoots } from './debian-site.ts';
 import type { Machine } from './machine.ts';
 import { type Step, stepsOf } from './readme.ts';
@@ -37,17 +35,7 @@ async function expectSurvival(site: DebianSite, traffic: Traffic, loser: string)
 
 /** Opens the first dashboard that `raftwall api-token create` printed, from a workstation on the members' network. */
 async function expectDashboard(site: DebianSite, printed: string): Promise<void> {
-  const workstation = await site.topology.addWitness(FIREWALLS + 1);
-  // Chromium aborts its requests when an address appears, and the link-local one takes a second or two.
-  await expect
-    .poll(() => workstation.exec('ip', ['address', 'show', 'eth2', '-tentative']), {
-      timeout: 10_000,
-    })
-    .toContain('inet6 fe80:');
-  const program = join(site.on('fw1').root, 'tmp/chromium');
-  const script = `#!/bin/sh\nexec ip netns exec ${workstation.name} chromium "$@"\n`;
-  writeFileSync(program, script, { mode: 0o755 });
-  const browser = await launchBrowser(program);
+  const browser = await launchOnWorkstation(site, FIREWALLS + 1);
   try {
     // The cluster's own CA is not in the browser.
     const page = await browser.newPage({ ignoreHTTPSErrors: true });
