@@ -46,7 +46,7 @@ const ISOLATED = [
 /** Several daemons start several times in these, they wait for real timers, or they send floods. */
 const SLOW_KERNEL = [
   'packages/{daemon,cli}/test/kernel/{backup,link-local,one-member,own-rules,pki,user-namespace}.test.ts',
-  'packages/daemon/test/kernel/{control-protocols,partial-listings,peer-links,set-updates,lone-sets}.test.ts',
+  'packages/daemon/test/kernel/{control-protocols,partial-listings,peer-links,set-updates,set-bans,lone-sets}.test.ts',
   'packages/cli/test/kernel/real-conntrackd.test.ts',
   'packages/netlink/test/kernel/{arrival-budget,held-traffic}.test.ts',
   'packages/keepalived/test/kernel/keepalived.test.ts',

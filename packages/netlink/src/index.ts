@@ -71,6 +71,7 @@ export { Dumper, type DumpResult } from './reading/dumper.ts';
 export { EventListener, type EventListenerDependencies } from './reading/event-listener.ts';
 export { Ipset } from './sets/ipset.ts';
 export * from './sets/kernel-set.ts';
+export { LegacySetRules } from './sets/legacy-set-rules.ts';
 export { NftSet } from './sets/nft-set.ts';
 export { type NftEvent, NftSetEvents } from './sets/nft-set-events.ts';
 export type { ElementEvents } from './sets/nft-set-history.ts';

@@ -9,16 +9,20 @@ export function takeElements(
   before: ElementEvents | undefined,
 ): void {
   const nowMs = performance.now();
-  // With auto-merge, nft replaces a declared range by a wider or a narrower one. The next load must still remove that.
+  // With auto-merge, nft replaces a declared range by a wider or a narrower one. The next load must still remove the declared part.
+  const isFromLoad = (key: string): boolean => {
+    const source = merge.newest(key)?.source;
+    return source === Source.declared || source === Source.merged;
+  };
   const isReplacement = isAdded && !isOwn && before?.transaction === transaction;
   const replaced = isReplacement
-    ? [...before.elements.keys()].filter((key) => !elements.has(key) && merge.newest(key)?.source)
+    ? [...before.elements.keys()].filter((key) => !elements.has(key) && isFromLoad(key))
     : [];
   const successors = new Set(kernel.conflicting?.([...elements.keys()], replaced));
   for (const [key, element] of elements) {
     if (isOwn) merge.onEcho(key, isAdded ? element : null);
     else if (!isAdded) merge.lose(key, nowMs, element);
-    else merge.see(key, element, nowMs, successors.has(key) ? Source.declared : Source.runTime);
+    else merge.see(key, element, nowMs, successors.has(key) ? Source.merged : Source.runTime);
     if (!isOwn) merge.changes.touched?.set(key, true);
   }
 }

@@ -30,7 +30,6 @@ export interface ReplicatedSetsDependencies {
 const topic = 'sets-verify';
 const verifyMs = 10_000;
 const retryMs = 100;
-const sourcesFeatureLevel = 4;
 const restartMs = 5_000;
 /** A node that has no quorum by then fills the sets from the newest disk that it can reach. */
 const quorumWaitMs = 1_000;
@@ -227,7 +226,7 @@ export class ReplicatedSets {
     if (this.#isStarting) await this.#followStart(thread);
     await this.#shareStored(thread);
     if (!member.isCaughtUp) return;
-    if (member.dependencies.state.featureLevel >= sourcesFeatureLevel) thread.allowSources();
+    thread.setFeatureLevel(member.dependencies.state.featureLevel);
     const isChanged = await this.#clock.synchronize(this.#connectedPeers, this.#table);
     const { offsetMs } = this.#clock;
     const lacksTable =

@@ -10,6 +10,8 @@ export class SetDump {
   readonly changed = new Set<string>();
   /** The set was replaced after the dump began. */
   isVoid = false;
+  /** Of an ipset: rules kept it from being destroyed when the dump began. */
+  isProtected = false;
   costMs = 0;
   state: 'running' | 'done' | 'too-large' = 'running';
   #count = 0;
@@ -30,6 +32,7 @@ export class SetDump {
   }
 
   get hasOtherKeys(): boolean {
+    if (this.#news.size === 0 && this.#count === this.#merge.known.size) return false;
     const nowMs = performance.now();
     if ([...this.#news.keys()].some((key) => !this.#merge.known.has(key))) return true;
     return [...this.#merge.known].some(
@@ -53,8 +56,8 @@ export class SetDump {
       if (!this.changed.has(key)) this.#merge.known.set(key, element);
   }
 
-  /** Deletes go first, because a new range may cover old ones. @param source of the new elements */
-  compare(source: number): void {
+  /** Deletes go first, because a new range may cover old ones. */
+  compare(): void {
     const [merge, nowMs] = [this.#merge, performance.now()];
     const absent: string[] = [];
     merge.known.forEach((known, key) => {
@@ -64,7 +67,7 @@ export class SetDump {
     });
     for (const key of this.#kernel.confirmAbsent(absent)) merge.lose(key, performance.now());
     for (const [key, element] of this.#news)
-      if (!this.changed.has(key)) merge.see(key, element, this.startMs, source);
+      if (!this.changed.has(key)) merge.see(key, element, this.startMs);
     this.costMs += performance.now() - nowMs;
   }
 }

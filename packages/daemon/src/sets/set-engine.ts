@@ -1,10 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { NftSetEvents } from '@raftwall/netlink';
+import { LegacySetRules, NftSetEvents } from '@raftwall/netlink';
 import {
+  asRunTime,
   encodeRows,
   type SetBatch,
   type SetMerge,
+  type SetRow,
   SetTable,
   withoutSources,
 } from '@raftwall/replicator/sets';
@@ -24,6 +26,8 @@ const pace = { polled: { parts: 35, minMs: 900 }, other: { parts: 300, minMs: 5_
 const lonePollMsMin = 400;
 /** A batch that takes longer is saved on this disk too. */
 const commitMsMax = 300;
+/** The feature levels from which rows may have statements, and sources. */
+const levels = { statements: 4, sources: 5 } as const;
 
 interface SentBatch {
   readonly batch: SetBatch;
@@ -40,6 +44,7 @@ export class SetEngine implements SetContext, ChangeSource {
   offsetMs = 0;
   hasQuorum = true;
   readonly store: ChangeStore;
+  readonly legacyRules: LegacySetRules;
   readonly #post: (message: FromSetThread) => void;
   readonly #events = new NftSetEvents(() => this.#wake());
   readonly #positions: SetPositions;
@@ -52,7 +57,7 @@ export class SetEngine implements SetContext, ChangeSource {
   #sendAtMs = 0;
   #saveAtMs = 0;
   #reported = '';
-  #hasSources = false;
+  #featureLevel = 0;
   #isStored = false;
   /** When the first table came, if that was a stored one. */
   #storedAtMs: number | null = null;
@@ -64,6 +69,7 @@ export class SetEngine implements SetContext, ChangeSource {
     this.boot = options.kernelIncarnation;
     this.#positions = new SetPositions(options.positionsFile);
     this.#post = post;
+    this.legacyRules = new LegacySetRules(options.namespace);
     this.store = new ChangeStore(options.changesFile, this);
   }
 
@@ -96,7 +102,7 @@ export class SetEngine implements SetContext, ChangeSource {
 
   onMessage(message: Exclude<ToSetThread, { kind: 'stop' }>): void {
     if (message.kind === 'names') this.#watch(message.names);
-    else if (message.kind === 'sources') this.#hasSources = true;
+    else if (message.kind === 'level') this.#featureLevel = message.featureLevel;
     else if (message.kind === 'verify') void this.#verify(message.timeoutMs);
     else if (message.kind === 'clock') this.#rebase(this.table, this.index, message.offsetMs);
     else if (message.kind === 'quorum') this.hasQuorum = message.hasQuorum;
@@ -214,7 +220,8 @@ export class SetEngine implements SetContext, ChangeSource {
     const replica = waiting[this.#sequence % waiting.length];
     const rows = replica?.merge.take(batchElementsMax) ?? new Map();
     const loadEnd = replica?.takeLoadEnd();
-    const bootIndex = this.#hasSources ? loadEnd : undefined;
+    const knowsSources = this.#featureLevel >= levels.sources;
+    const bootIndex = knowsSources ? loadEnd : undefined;
     if (replica && rows.size === 0) this.#wake();
     const declared = this.#replicas.map(({ id }) => id);
     if (
@@ -226,11 +233,16 @@ export class SetEngine implements SetContext, ChangeSource {
     const batch: SetBatch = {
       ...{ node: this.node, run: this.#run, sequence: ++this.#sequence, declared },
       ...{ atMs: Math.floor(performance.now() + this.offsetMs), wallMs: Date.now() },
-      ...{ set: replica?.id ?? '', bootIndex },
-      rows: new Uint8Array(encodeRows(this.#hasSources ? rows : withoutSources(rows))),
+      ...{ set: replica?.id ?? '', bootIndex, knowsSources },
+      rows: new Uint8Array(encodeRows(this.#forAllMembers(rows))),
     };
     this.#sent = { batch, merge: replica?.merge, atMs: performance.now() };
     this.#post({ kind: 'propose', batch });
+  }
+
+  #forAllMembers(rows: ReadonlyMap<string, SetRow>): ReadonlyMap<string, SetRow> {
+    if (this.#featureLevel >= levels.sources) return rows;
+    return this.#featureLevel >= levels.statements ? asRunTime(rows) : withoutSources(rows);
   }
 
   #report(): void {

@@ -7,6 +7,8 @@ export interface SetThreadOptions {
   readonly kernelIncarnation: string;
   readonly positionsFile: string;
   readonly changesFile: string;
+  /** The path of the network namespace, if that is not the thread's. */
+  readonly namespace?: string;
 }
 
 export type SetCounts = Omit<SetVerification, 'node' | 'error'>;
@@ -15,8 +17,8 @@ export type ToSetThread =
   | { readonly kind: 'names'; readonly names: readonly string[] }
   | { readonly kind: 'clock'; readonly offsetMs: number }
   | { readonly kind: 'quorum'; readonly hasQuorum: boolean }
-  /** All members can read the sources of rows. */
-  | { readonly kind: 'sources' }
+  /** Of the cluster. It decides what a batch may have. */
+  | { readonly kind: 'level'; readonly featureLevel: number }
   /** Unless the node has caught up with the log, the table and the clock are only its own, and local changes wait. */
   | {
       readonly kind: 'table';

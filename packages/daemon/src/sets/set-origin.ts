@@ -17,7 +17,7 @@ export class SetOrigin {
   load: LoadWatch | null = null;
   /** The `bootIndex` to send after the rows of the load. */
   loadEnd: number | undefined;
-  joinedAtMs = Number.NEGATIVE_INFINITY;
+  #hasJoined = false;
   readonly #node: string;
   readonly #kernel: KernelSet;
 
@@ -27,7 +27,8 @@ export class SetOrigin {
     this.position = position ?? { boot: '', instance: '', index: 0 };
   }
 
-  join(merge: SetMerge, stored: StoredSet, load: SetLoad, now: SetPosition): void {
+  /** @returns the number of elements that come back after a reload because their source is unknown */
+  join(merge: SetMerge, stored: StoredSet, load: SetLoad, now: SetPosition): number {
     const [kernel, origin, nowMs] = [this.#kernel, this.#originOf(load, now), performance.now()];
     merge.join(stored, origin, nowMs, (keys) => kernel.confirmAbsent(keys));
     // A bitmap ipset does not show whether it is still the same. A node that restarts must not take its copies for a load.
@@ -35,19 +36,22 @@ export class SetOrigin {
       origin.kind === 'booted' ||
       load.evidence !== 'found' ||
       this.position.instance !== now.instance;
+    let unknown = 0;
     if (isLoaded) {
-      followLoad(merge, load, {
+      unknown = followLoad(merge, load, {
         ...{ origin, nowMs, foundHere: foundOn(this.#node) },
         conflicting: (keys, others) => kernel.conflicting?.(keys, others) ?? [],
+        remainders: (keys, others) => kernel.remainders?.(keys, others) ?? new Map(),
       });
       this.loadEnd = origin.kind === 'booted' && origin.index > 0 ? now.index : 0;
     }
-    [this.load, this.joinedAtMs] = [new LoadWatch('found'), nowMs];
+    [this.load, this.#hasJoined] = [new LoadWatch('found'), true];
+    return unknown;
   }
 
   #originOf({ evidence }: SetLoad, now: SetPosition): Origin {
     const { boot, instance, index } = this.position;
-    if (boot !== now.boot && this.joinedAtMs < 0) return { kind: 'booted', index };
+    if (boot !== now.boot && !this.#hasJoined) return { kind: 'booted', index };
     if (evidence !== 'found') return { kind: 'reloaded', index: now.index };
     return { kind: instance !== '' && instance === now.instance ? 'same' : 'reloaded', index };
   }

@@ -8,9 +8,10 @@ import {
   NftSet,
   type SetFacts,
 } from '@raftwall/netlink';
-import { SetMerge, type SetTable, Source, setId, setLimits } from '@raftwall/replicator/sets';
+import { SetMerge, type SetTable, setId, setLimits } from '@raftwall/replicator/sets';
 import type { SetFault, SetReport } from '../health/sets/set-report.ts';
 import { takeElements } from './element-events.ts';
+import { IpsetReloads, type IpsetRules } from './ipset-reloads.ts';
 import { faultOf, openSet } from './kernel-sets.ts';
 import { LoadWatch, quiet } from './load-watch.ts';
 import { SetDump } from './set-dump.ts';
@@ -20,7 +21,7 @@ import { SetWriter } from './set-writer.ts';
 import type { ChangeStore } from './uncommitted/change-store.ts';
 
 /** What the sets of a firewall share. */
-export interface SetContext {
+export interface SetContext extends IpsetRules {
   readonly node: string;
   readonly boot: string;
   /** null until the node has caught up, or has given up waiting for a quorum. */
@@ -29,10 +30,9 @@ export interface SetContext {
   readonly offsetMs: number;
   readonly hasQuorum: boolean;
   readonly store: Pick<ChangeStore, 'restore' | 'troubleOf'>;
-  /** By the index of an ipset. */
-  readonly ruleDeletedAtMs: ReadonlyMap<number, number>;
   /** The time between two dumps. */
   intervalOf(replica: SetReplica): number;
+  warn(message: string): void;
 }
 
 const describeMs = 1_000;
@@ -40,8 +40,6 @@ const describeMs = 1_000;
 const flushHoldMs = 2_000;
 /** The deletes of one flush arrive within this time. */
 const flushMs = 500;
-/** An ipset can only be destroyed after its rules. */
-const reloadMs = 5_000;
 
 /** Keeps one set of this kernel and the log in sync. */
 export class SetReplica {
@@ -54,24 +52,25 @@ export class SetReplica {
   lackedChanges = 0;
   readonly #context: SetContext;
   readonly #kernel: KernelSet;
+  /** null for an nftables set, whose events show a reload. */
+  readonly #reloads: IpsetReloads | null;
   #writer: SetWriter;
   /** `watching`: the set is read, but not merged with the log yet. */
   #stage: 'unusable' | 'reading' | 'watching' | 'joined' = 'unusable';
   #type: string;
-  #swappedAtMs = Number.NEGATIVE_INFINITY;
+  #wasSwapped = false;
   #dump: SetDump | null = null;
   #costsMs: readonly number[] = [];
   #describeAtMs = 0;
   #dumpAtMs = 0;
   #emptiedAtMs = Number.NEGATIVE_INFINITY;
-  /** Of an ipset. A reload may give it another index. */
-  #ruleDeletedAtMs = Number.NEGATIVE_INFINITY;
   #trouble: string | null = null;
 
   constructor(name: string, position: SetPosition | undefined, context: SetContext) {
     this.name = name;
     this.#context = context;
     this.#kernel = openSet(name);
+    this.#reloads = this.#kernel instanceof Ipset ? new IpsetReloads(this.#kernel, context) : null;
     this.#type = context.store.restore(name, this.merge);
     this.origin = new SetOrigin(context.node, this.#kernel, position);
     this.#writer = new SetWriter(this.#kernel, this.merge);
@@ -113,7 +112,7 @@ export class SetReplica {
       hasBacklog: backlog > 0,
       unsaved: this.#context.store.troubleOf(this.id),
       lackedChanges: this.lackedChanges,
-      risksSwaps: this.#swappedAtMs > 0 && this.facts?.isLockedByDump,
+      risksSwaps: this.#wasSwapped && this.facts?.isLockedByDump,
     };
   }
 
@@ -161,6 +160,11 @@ export class SetReplica {
     return this.#describeAtMs - describeMs < this.#emptiedAtMs + flushHoldMs;
   }
 
+  /** Only its header shows the steps of a script on an ipset. After an error, the next check waits. */
+  get #isHeaderWatched(): boolean {
+    return this.#reloads !== null && (this.#stage !== 'unusable' || this.#trouble === null);
+  }
+
   get #fault(): SetFault | null {
     const { failures, cause } = this.#writer;
     const text = this.#trouble ?? (failures > 0 ? `lacks ${failures} changes: ${cause}` : null);
@@ -170,8 +174,6 @@ export class SetReplica {
   #step(events: readonly NftEvent[] | null): void {
     const kernel = this.#kernel;
     if (!this.#isFlushHeld) this.merge.changes.confirmDeletes(performance.now() - flushMs);
-    const deletedAtMs = kernel instanceof Ipset && this.#context.ruleDeletedAtMs.get(kernel.index);
-    if (deletedAtMs) this.#ruleDeletedAtMs = Math.max(this.#ruleDeletedAtMs, deletedAtMs);
     const isAffected = kernel instanceof NftSet && kernel.isAffectedBy(events);
     const announced = this.#takeEvents(isAffected && events ? kernel.elementEvents(events) : []);
     const isDumped = this.#dump !== null && this.#dump.state !== 'running';
@@ -183,7 +185,7 @@ export class SetReplica {
       isDumped ||
       hasWrites ||
       hasWaited ||
-      this.facts?.isRefilling ||
+      this.#isHeaderWatched ||
       performance.now() >= this.#describeAtMs
     ) {
       if (this.#describe(announced) || this.facts?.isRefilling) return;
@@ -201,29 +203,33 @@ export class SetReplica {
     const isSameType = facts?.type === before?.type;
     const isSameSet = isSameType && facts?.instance === before?.instance;
     const isSame = isSameSet && isUsable === (this.#stage !== 'unusable');
-    const keptRules = this.#ruleDeletedAtMs < Math.max(this.origin.joinedAtMs, nowMs - reloadMs);
+    const isReplaced = !isSameSet && isUsable && isSameType && this.#stage !== 'unusable';
     this.facts = facts;
+    this.#followIpset(before);
     if (!isUsable) this.#trouble = null;
     if (facts?.needsPolling !== before?.needsPolling) this.#dumpAtMs = 0;
     if (!isSame || facts?.isRefilling) this.#voidDump();
-    if (
-      !isSameSet &&
-      isUsable &&
-      isSameType &&
-      facts!.mayBeSwapped &&
-      keptRules &&
-      this.#stage !== 'unusable'
-    ) {
-      this.#swappedAtMs = nowMs;
-    } else if (!isSame) {
+    if (isReplaced && facts!.mayBeSwapped && !this.#reloads!.mayBeReloaded())
+      this.#wasSwapped = true;
+    else if (!isSame) {
       if (facts === null || this.#kernel instanceof Ipset) this.#onRemoved();
       if (this.origin.load !== null && !isSameSet)
         this.origin.load = announced ?? new LoadWatch('watched');
       this.#restart(isUsable ? 'reading' : 'unusable');
     }
     this.origin.load ??= new LoadWatch('found');
+    if (facts !== null) this.origin.load.onDescribed(facts);
     this.#describeAtMs = nowMs + describeMs;
     return !isSame;
+  }
+
+  /** A delete that no dump has seen before a reload is undone. So a small set is dumped as soon as it shrinks. */
+  #followIpset(before: SetFacts | null): void {
+    const { ipset, isLockedByDump } = this.facts ?? {};
+    this.#reloads?.onDescribed(ipset?.isUsed ?? false);
+    if (ipset === undefined || this.#stage !== 'joined' || this.#dump !== null) return;
+    const hasShrunk = ipset.size < (before?.ipset?.size ?? 0) && !isLockedByDump;
+    if (hasShrunk || this.#reloads!.needsDump) this.#dumpAtMs = 0;
   }
 
   #voidDump(): void {
@@ -258,6 +264,7 @@ export class SetReplica {
   #takeEvents(runs: readonly ElementEvents[]): LoadWatch | null {
     const before = this.origin.load;
     for (const [at, run] of runs.entries()) {
+      if (run.kind === 'elements') this.origin.load?.onElements(run);
       if (run.kind === 'removed') this.#onRemoved();
       else if (run.kind !== 'elements')
         this.#onCreated(LoadWatch.after(run, this.#context.table?.sets.get(this.id)));
@@ -276,10 +283,9 @@ export class SetReplica {
       if (this.#stage === 'unusable' || performance.now() < this.#dumpAtMs) return;
       this.#dumpAtMs = performance.now();
       if (this.#kernel.mayDump?.() === false) return;
-      [this.#dump, this.#dumpAtMs] = [
-        new SetDump(this.#kernel, this.merge),
-        Number.POSITIVE_INFINITY,
-      ];
+      this.#dump = new SetDump(this.#kernel, this.merge);
+      this.#dump.isProtected = this.#reloads?.isProtected ?? false;
+      this.#dumpAtMs = Number.POSITIVE_INFINITY;
     } else if (dump.state === 'running') dump.advance();
     else {
       this.#dump = null;
@@ -299,9 +305,9 @@ export class SetReplica {
       this.#restart('reading');
       return `is too large to be replicated: ${limit}`;
     }
-    // An ipset that is restored from a file looks like the old one. Only the deletion of its rules shows the reload.
-    const isReloaded = this.#ruleDeletedAtMs > this.dumpedAtMs;
-    if (isReloaded && this.#stage === 'joined' && dump.hasOtherKeys) {
+    // An ipset that is restored from the output of `ipset save` has the seed of the old one.
+    const reloads = this.#stage === 'joined' ? this.#reloads : null;
+    if (reloads !== null && dump.hasOtherKeys && reloads.mayBeReloaded()) {
       this.#onRemoved();
       this.#onCreated(new LoadWatch('suspected'));
       return null;
@@ -311,10 +317,11 @@ export class SetReplica {
       this.#stage = 'watching';
     } else {
       const wasEmpty = this.merge.known.size === 0;
-      const isSwapped = this.#swappedAtMs > this.dumpedAtMs;
-      dump.compare(isSwapped ? Source.swapped : Source.runTime);
+      dump.compare();
       this.#noteSize(wasEmpty);
     }
+    if (dump.isProtected) reloads?.onKnown(dump.startMs);
+    this.origin.load!.onDumped(this.merge.known, this.facts!);
     const startMs = performance.now();
     const refused = this.merge.offerRefused(
       table?.hasCapacity(startMs + offsetMs) ?? false,
@@ -330,6 +337,7 @@ export class SetReplica {
     const load = this.origin.load!.result(
       merge.known,
       kernel instanceof Ipset ? this.dumpedAtMs : nowMs,
+      this.facts!,
     );
     if (load === null && this.#dump === null)
       this.#dumpAtMs = Math.min(this.#dumpAtMs, this.dumpedAtMs + quiet.ms);
@@ -338,7 +346,9 @@ export class SetReplica {
     if (hasQuorum && table.typeOn(node, this.name) !== this.#type) return;
     const stored = table.sets.get(this.id) ?? { rows: new Map(), forgottenIndex: 0 };
     merge.offsetMs = offsetMs;
-    this.origin.join(merge, stored, load, this.#position);
+    const unknown = this.origin.join(merge, stored, load, this.#position);
+    if (unknown > 0) this.#context.warn(keptText(this.name, unknown));
+    this.#reloads?.onJoined();
     [this.#stage, this.#emptiedAtMs] = ['joined', Number.NEGATIVE_INFINITY];
   }
 
@@ -352,4 +362,11 @@ export class SetReplica {
     if (this.merge.dirty.size + this.#writer.failures === 0) this.origin.position = this.#position;
     this.#writer.retry();
   }
+}
+
+function keptText(name: string, count: number): string {
+  return (
+    `The reloaded set ${name} lacks elements that may be bans, so they are put back (elements: ${count}). ` +
+    'If you have removed one from your ruleset file, delete it from the set too.'
+  );
 }

@@ -18,7 +18,7 @@ export class SetThread {
   readonly #exited: Promise<unknown>;
   /** The log indexes that the thread has yet to report. */
   #unreported: number[] = [];
-  #hasSources = false;
+  #featureLevel = 0;
   #hasQuorum = true;
   #onVerified: (counts: readonly SetCounts[]) => void = () => undefined;
   #verifying: Promise<readonly SetCounts[] | null> | null = null;
@@ -60,9 +60,9 @@ export class SetThread {
     this.#worker.postMessage(message);
   }
 
-  allowSources(): void {
-    if (!this.#hasSources) this.post({ kind: 'sources' });
-    this.#hasSources = true;
+  setFeatureLevel(featureLevel: number): void {
+    if (featureLevel !== this.#featureLevel) this.post({ kind: 'level', featureLevel });
+    this.#featureLevel = featureLevel;
   }
 
   setQuorum(hasQuorum: boolean): void {

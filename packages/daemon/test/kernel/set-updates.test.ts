@@ -18,8 +18,8 @@ const listed = async (host) =>
     .sort()
     .join(', ');
 
-async function siteWith(test, script, hasSources = true) {
-  const site = await setSite(test, NFT, script, hasSources);
+async function siteWith(test, script, featureLevel = 5) {
+  const site = await setSite(test, NFT, script, featureLevel);
   const { a, b, settle } = site;
   const expectBoth = async (elements) => {
     await settle();
@@ -27,6 +27,14 @@ async function siteWith(test, script, hasSources = true) {
     test.expect([a.reports[0].fault, b.reports[0].fault]).toEqual([null, null]);
   };
   return { ...site, expectBoth };
+}
+
+/** raftwalld sees the load, so it knows the declared elements. */
+async function loadedSite(test, script) {
+  const site = await siteWith(test, script);
+  await site.a.sh(script);
+  await site.settle();
+  return site;
 }
 
 async function restart(host, script, boot = host.boot) {
@@ -38,7 +46,7 @@ async function restart(host, script, boot = host.boot) {
 
 describe('a load', { concurrent: slowdown === 1 }, () => {
   it('replaces the last one, on whichever firewall, and elements of run time come back', async (test) => {
-    const { a, b, expectBoth } = await siteWith(test, load(hosts(1, 2)));
+    const { a, b, expectBoth } = await loadedSite(test, load(hosts(1, 2)));
     await a.sh(`${add(hosts(8))}; ${load(hosts(1, 3))}; ${add(hosts(9))}`);
     await expectBoth(hosts(1, 3, 8, 9));
     await b.sh(`nft delete element inet t s { 10.0.0.8 }; ${load(hosts(1, 2))}`);
@@ -54,7 +62,7 @@ describe('a load', { concurrent: slowdown === 1 }, () => {
   });
 
   it('at a boot deletes an element only when all firewalls have booted without it', async (test) => {
-    const { a, b, expectBoth } = await siteWith(test, load(hosts(1, 2)));
+    const { a, b, expectBoth } = await loadedSite(test, load(hosts(1, 2)));
     await a.sh(add(hosts(9)));
     await expectBoth(hosts(1, 2, 9));
     await restart(a, load(hosts(1)), 'second');
@@ -68,15 +76,17 @@ describe('a load', { concurrent: slowdown === 1 }, () => {
     await restart(a, `${load(hosts(1))}; ${add(hosts(9))}`);
     await restart(b, load(hosts(1)));
     await expectBoth(hosts(1, 9));
-    await b.sh(load(hosts(2)));
+    await b.sh(load(hosts(1, 2)));
+    await expectBoth(hosts(1, 2, 9));
+    await a.sh(load(hosts(2)));
     await expectBoth(hosts(2, 9));
   });
 
   it('keeps the elements that release 0.3.0 has stored, until a load has declared them', async (test) => {
-    const { a, b, site, expectBoth } = await siteWith(test, load(hosts(1, 2)), false);
+    const { a, b, site, expectBoth } = await siteWith(test, load(hosts(1, 2)), 3);
     for (const [, , rows, ...more] of site.table.pack()[2])
       test.expect([rows, more]).toEqual([encodeRows(withoutSources(decodeRows(rows))), []]);
-    site.hasSources = true;
+    site.featureLevel = 5;
     for (const it of [a, b]) await restart(it, '');
     await expectBoth(hosts(1, 2));
     await a.sh(load(hosts(1)));
@@ -85,13 +95,21 @@ describe('a load', { concurrent: slowdown === 1 }, () => {
     await expectBoth(hosts(2, 3));
   });
 
-  it('wins over the ranges that overlap it, and over those that nft has merged with the last', async (test) => {
+  it('takes only its own part of the ranges that overlap it, or that nft has merged with the last', async (test) => {
     const head = `${PLAIN} flags interval; auto-merge;`;
-    const { a, expectBoth } = await siteWith(test, load('10.0.0.0/25', head));
-    await a.sh(add('10.0.0.128/25, 10.2.0.1, 10.3.0.1'));
-    await expectBoth('10.0.0.0/24, 10.2.0.1, 10.3.0.1');
-    await a.sh(load('10.2.0.0/16', head));
-    await expectBoth('10.2.0.0/16, 10.3.0.1');
+    const { a, b, expectBoth } = await loadedSite(test, load('10.0.0.0/25, 10.1.0.0/24', head));
+    await a.sh(add('10.0.0.128/25, 10.2.0.1, 10.4.0.0/15, 240.0.0.0/4'));
+    await a.nft('delete element inet t s { 10.1.0.0/24 }; add element inet t s { 10.1.0.128/25 }');
+    const merged = '10.0.0.0/24, 10.1.0.128/25, 10.2.0.1, 10.4.0.0/15, 240.0.0.0/4';
+    await expectBoth(merged);
+    await restart(b, load('10.0.0.0/25, 10.1.0.0/24', head), 'second');
+    await expectBoth(merged);
+    await b.sh(load('10.2.0.0/16, 10.4.0.0/16, 240.0.0.0/5', head));
+    await expectBoth(
+      '10.0.0.128/25, 10.2.0.0/16, 10.4.0.0/16, 10.5.0.0/16, 240.0.0.0/5, 248.0.0.0/5',
+    );
+    await a.sh(load('', head));
+    await expectBoth('10.0.0.128/25, 10.5.0.0/16, 248.0.0.0/5');
   });
 });
 
@@ -121,13 +139,13 @@ describe('a copy', { concurrent: slowdown === 1 }, () => {
     test.expect(a.reports[0].fault.text).toContain('two of its ranges cross');
   });
 
-  it.for([true, false])(
-    'counts, and a renewal keeps its count (sources: %s)',
-    async (hasSources, test) => {
+  it.for([5, 4, 3])(
+    'counts, and a renewal keeps its count (feature level %i)',
+    async (featureLevel, test) => {
       const rule =
         'chain c { type filter hook output priority 0; udp dport 9 update @s { ip daddr counter }; };';
       const script = load('', `${PLAIN} flags dynamic; timeout 1h;`, rule);
-      const { a, b, settle } = await siteWith(test, script, hasSources);
+      const { a, b, settle } = await siteWith(test, script, featureLevel);
       for (const it of [a, b, a, b]) {
         await it.sh("sleep 0.6; bash -c 'echo >/dev/udp/127.0.0.1/9'");
         await settle();
@@ -175,7 +193,7 @@ describe('a reload that overtakes the copy of a change', () => {
   it.for([1, 2, 3])(
     'keeps the range around a deleted exception: attempt %i',
     async (count, test) => {
-      const { a, b, expectBoth } = await siteWith(test, loadInOrder(old));
+      const { a, b, expectBoth } = await loadedSite(test, loadInOrder(old));
       const overtaken = overtakeTransactions(
         test,
         b,
@@ -190,7 +208,7 @@ describe('a reload that overtakes the copy of a change', () => {
 
   // Without an add, nothing else makes the kernel refuse the transaction.
   it('keeps the range around a deleted exception if nothing is added', async (test) => {
-    const { a, b, expectBoth } = await siteWith(test, loadInOrder(`${old}, ${next}`));
+    const { a, b, expectBoth } = await loadedSite(test, loadInOrder(`${old}, ${next}`));
     const overtaken = overtakeTransactions(test, b, loadInOrder(next), (it) => it.number === 1);
     await a.sh(loadInOrder(next));
     await expectBoth(`${wide}, ${next}`);
@@ -198,7 +216,7 @@ describe('a reload that overtakes the copy of a change', () => {
   });
 
   it('does not get back a range that it has removed', async (test) => {
-    const { a, b, expectBoth } = await siteWith(test, load(wide, POLICY));
+    const { a, b, expectBoth } = await loadedSite(test, load(wide, POLICY));
     const overtaken = overtakeTransactions(test, b, load(next, POLICY), (it) => it.number === 3);
     await a.sh(loadInOrder(next));
     await expectBoth(next);
@@ -208,7 +226,7 @@ describe('a reload that overtakes the copy of a change', () => {
 
 it('200 exceptions are deleted while another program changes the ruleset without a pause', async (test) => {
   const exceptions = Array.from({ length: 200 }, (_, at) => `10.0.0.${at} . 22 : accept`);
-  const { a, b, expectBoth } = await siteWith(test, load(exceptions.join(', '), POLICY));
+  const { a, b, expectBoth } = await loadedSite(test, load(exceptions.join(', '), POLICY));
   // A real program overtakes a transaction the more often, the longer its look-ups take.
   const overtaken = overtakeTransactions(
     test,
@@ -226,7 +244,7 @@ it('an updater that declares 5,000 networks three times leaves no delisted one',
   const update = (from) =>
     `(echo 'table inet t; delete table inet t; table inet t { ${PLAIN} flags interval; elements = {'
     seq ${from} ${from + count - 1} | awk '{ printf "10.%d.%d.0/25,\\n", $1 / 256, $1 % 256 }'; echo '}; }; }') | nft -f -`;
-  const { a, b, expectBoth } = await siteWith(test, update(1_500));
+  const { a, b, expectBoth } = await loadedSite(test, update(1_500));
   const last = await listed(a);
   await a.sh(update(0));
   await a.verify();
@@ -254,11 +272,14 @@ describe('an ipset', () => {
     for (const it of [a, b]) test.expect(await members(it)).toHaveLength(30);
   });
 
-  it('is replaced by a swap while raftwalld is down', async (test) => {
+  it('loses no element by a swap while raftwalld is down, which may be a reload, until the next swap', async (test) => {
     const { a, b, settle } = await setSite(test, ['ipset s'], `${create('s')}; ${RULE}`);
     await a.sh(update(1, 2));
     await settle();
     await restart(b, update(1, 3));
+    await settle();
+    test.expect(await members(a)).toEqual(['10.0.0.2', '10.0.0.3']);
+    await b.sh(update(1, 3));
     await settle();
     test.expect([await members(a), await members(b)]).toEqual([['10.0.0.3'], ['10.0.0.3']]);
   });

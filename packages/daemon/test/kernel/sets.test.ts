@@ -104,11 +104,13 @@ describe('replicated sets', { concurrent: slowdown === 1 }, () => {
   });
 
   it('a reload brings the elements back, and a swap replaces them', async (test) => {
-    const { a, b, settle } = await setSite(test, both, CREATE);
+    const rule = 'iptables -A FORWARD -m set --match-set s src';
+    const { a, b, settle } = await setSite(test, both, `${CREATE}; ${rule}`);
     await change(a, 'add', 1, 2);
     await settle();
     await a.sh(
-      `nft 'flush ruleset; ${TABLE}; add element inet t s { 10.0.0.3 }'; ipset destroy; ipset create s hash:ip`,
+      `nft 'flush ruleset; ${TABLE}; add element inet t s { 10.0.0.3 }'
+      until ipset -q destroy; do :; done; ipset create s hash:ip`,
     );
     await settle();
     test.expect([await contents(a), await contents(b)]).toEqual([

@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,6 +30,9 @@ class SetHost {
   }
 
   sh = (script) => ip('exec', this.name, 'sh', '-ec', script);
+  /** The engines see none of the script's steps, as when they fall between two checks. */
+  shUnseen = (script) =>
+    execFileSync('ip', ['netns', 'exec', this.name, 'sh', '-ec', script], { timeout: 60_000 });
   nft = (script) => ip('exec', this.name, 'nft', script);
 
   start() {
@@ -40,14 +43,15 @@ class SetHost {
       else if (it.kind === 'verified') this.onVerified(it.counts);
       else setImmediate(() => this.overLink(() => site.commit(it.batch)));
     };
-    withNamespace(`/run/netns/${node}`, () => {
+    const [namespace, positionsFile] = [`/run/netns/${node}`, join(this.directory, 'sets.json')];
+    withNamespace(namespace, () => {
       this.engine = new SetEngine(
-        { node, kernelIncarnation, changesFile, positionsFile: join(this.directory, 'sets.json') },
+        { node, kernelIncarnation, changesFile, positionsFile, namespace },
         onMessage,
       );
       this.engine.onMessage({ kind: 'names', names: site.names });
     });
-    if (site.hasSources) this.engine.onMessage({ kind: 'sources' });
+    this.engine.onMessage({ kind: 'level', featureLevel: site.featureLevel });
     this.engine.onMessage({ kind: 'clock', offsetMs: 1e12 });
     this.#shareTable();
   }
@@ -100,9 +104,9 @@ class SetHost {
 }
 
 /** Two firewalls with a log in memory. @param script creates the sets on each */
-export async function setSite({ onTestFinished }, names, script, hasSources = true) {
+export async function setSite({ onTestFinished }, names, script, featureLevel = 5) {
   const site = {
-    ...{ names, hasSources, table: new SetTable(), index: 0 },
+    ...{ names, featureLevel, table: new SetTable(), index: 0 },
     commit(batch) {
       const applied = {
         kind: 'applied',

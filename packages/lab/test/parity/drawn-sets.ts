@@ -111,9 +111,12 @@ export function drawSet(random, subnet) {
   const style = random.pick(Object.keys(set.updates));
   const drawList = () => (kind === 'accounting' ? [] : LISTED.filter(() => random.integer(0, 1)));
   let [round, list, added] = [0, drawList(), []];
+  const isReloaded = style.startsWith('reload');
+  const keepsListed = ipsetKinds.includes(kind) && kind.includes('timeout');
   const update = () => {
+    const before = keepsListed ? [...added, ...list] : added;
     [round, list] = [round + 1, drawList()];
-    if (!style.startsWith('reload')) added = [];
+    added = isReloaded ? before.filter((it) => !list.includes(it)) : [];
     const script = set.updates[style](list, round);
     return { script, comesBack: added.map(set.add), mayRunOnAll: true };
   };
@@ -122,6 +125,8 @@ export function drawSet(random, subnet) {
     title: `${name} (${kind}, ${style})`,
     option: set.option,
     script: (set.first ?? set.updates.reload)(list, round),
+    /** Shows raftwalld which of the first elements are declared. */
+    sameAgain: isReloaded ? set.updates[style](list, round) : '',
     rules: [`add rule inet site fresh udp dport ${port} accept`],
     probes: [...LISTED, ...ADDED].map((it) => {
       const server = addressIn(4, serverHost, subnet, 1 + it);

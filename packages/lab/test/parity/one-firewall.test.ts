@@ -10,7 +10,8 @@ import { addVips, addZones } from './zones.ts';
 
 // A plain firewall and a cluster get the same rules, commands and traffic. These are the intended differences, as in settings.md and routed-clusters.md:
 // 1. A change of a set takes a moment to reach the other firewalls.
-// 2. After a reload, the elements that were added at run time come back.
+// 2. After a reload, the elements that were added at run time come back. So do those that may be bans: the elements from before
+//    the replication, until a load has declared them, and those of an ipset with timeouts.
 // 3. Each firewall's counters count its own packets.
 // 4. A path that raftwall must learn loses its first packets.
 
@@ -118,6 +119,8 @@ async function compare(site, plain, cluster) {
       layout.special === 'DNAT of any address' ? [cluster.holder] : cluster.firewalls,
     );
   // At first each firewall gets the elements of all. This waits for that.
+  await cluster.holder.raftwall.command(['verify']);
+  await sh(cluster.holder, sets.map((it) => it.sameAgain).join('\n'));
   await cluster.holder.raftwall.command(['verify']);
   for (const round of [1, 2, 3]) await changeSets(`after round ${round}`);
   const [known, learned] = [false, true].map((is) =>

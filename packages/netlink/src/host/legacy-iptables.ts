@@ -11,10 +11,14 @@ const IPV4 = { file: 'ip_tables_names', level: 0, nextOffsetAt: 90, entryBytes: 
 const IPV6 = { file: 'ip6_tables_names', level: 41, nextOffsetAt: 142, entryBytes: 168 } as const;
 const SO_GET_INFO = 64;
 const SO_GET_ENTRIES = 65;
+const SO_SET_ADD_COUNTERS = 65;
+const COUNTERS = { headerBytes: 40, countAt: 32 } as const;
 const INFO = { bytes: 84, sizeAt: 80 } as const;
 const ENTRIES = { headerBytes: 40, sizeAt: 32 } as const;
 const EXTENSION = { headerBytes: 32, nameAt: 2 } as const;
 const COUNTER_BYTES = 16;
+/** A counter has the packets, and then the bytes. */
+const BYTES_AT = 8;
 const SOCK_DGRAM = 2;
 const SOCK_CLOEXEC = 0o2000000;
 
@@ -22,6 +26,16 @@ const TABLES = ['filter', 'nat', 'mangle', 'raw', 'security'];
 
 /** The targets that set up NAT. */
 export const NAT_TARGETS: readonly string[] = ['DNAT', 'MASQUERADE', 'NETMAP', 'REDIRECT', 'SNAT'];
+
+export interface CountedRule {
+  readonly table: string;
+  /** From 0, among all entries of the table. */
+  readonly number: number;
+  readonly tableEntries: number;
+  readonly bytes: bigint;
+  /** The options of the matches and targets that were asked for. */
+  readonly extensions: readonly { readonly name: string; readonly data: Buffer }[];
+}
 
 /** Reads the tables of legacy iptables for one address family. It needs CAP_NET_ADMIN only, and loads no module. */
 export class LegacyIptables {
@@ -43,6 +57,32 @@ export class LegacyIptables {
   /** Whether any rule has one of these matches or targets. @throws {NetlinkError} If a table cannot be read. */
   uses(extensions: readonly string[]): boolean {
     return this.#tables().some((table) => this.#tableUses(table, extensions));
+  }
+
+  /** The rules that have one of these matches or targets. @throws {NetlinkError} If a table cannot be read. */
+  rulesWith(names: readonly string[]): CountedRule[] {
+    return this.#tables().flatMap((table) => this.#rulesWith(table, names));
+  }
+
+  /** Adds a byte to the counters of these rules. @returns false if the kernel has refused that, as after a change of a table */
+  countByte(rules: readonly CountedRule[]): boolean {
+    const requests = new Map<string, Buffer>();
+    for (const { table, number, tableEntries } of rules) {
+      const request =
+        requests.get(table) ?? Buffer.alloc(COUNTERS.headerBytes + tableEntries * COUNTER_BYTES);
+      requests.set(table, request);
+      request.write(table, 'latin1');
+      request.writeUInt32LE(tableEntries, COUNTERS.countAt);
+      request.writeBigUInt64LE(1n, COUNTERS.headerBytes + number * COUNTER_BYTES + BYTES_AT);
+    }
+    const fd = this.#open();
+    try {
+      return [...requests.values()].every(
+        (it) => libc.setsockopt(fd, this.#layout.level, SO_SET_ADD_COUNTERS, it, it.length) === 0,
+      );
+    } finally {
+      libc.close(fd);
+    }
   }
 
   /** A text that changes with the size of any table, at a constant cost; empty without tables. */
@@ -104,27 +144,44 @@ export class LegacyIptables {
   }
 
   #tableUses(table: string, extensions: readonly string[]): boolean {
+    return this.#rulesWith(table, extensions).length > 0;
+  }
+
+  #rulesWith(table: string, names: readonly string[]): CountedRule[] {
     const { nextOffsetAt, entryBytes } = this.#layout;
     const { entries } = this.#read(table);
-    for (let entry = 0; entry < entries.length; ) {
+    const rules: Omit<CountedRule, 'tableEntries'>[] = [];
+    let number = 0;
+    for (let entry = 0; entry < entries.length; number += 1) {
       const end = entry + Math.max(entryBytes, entries.readUInt16LE(entry + nextOffsetAt));
+      const extensions: { name: string; data: Buffer }[] = [];
       for (let at = entry + entryBytes; at < end; ) {
         const nameAt = at + EXTENSION.nameAt;
         const name = entries.toString('latin1', nameAt, entries.indexOf(0, nameAt));
-        if (extensions.includes(name)) return true;
-        at += Math.max(EXTENSION.headerBytes, entries.readUInt16LE(at));
+        const next = at + Math.max(EXTENSION.headerBytes, entries.readUInt16LE(at));
+        if (names.includes(name))
+          extensions.push({ name, data: entries.subarray(at + EXTENSION.headerBytes, next) });
+        at = next;
+      }
+      if (extensions.length > 0) {
+        const bytes = entries.readBigUInt64LE(entry + entryBytes - COUNTER_BYTES + BYTES_AT);
+        rules.push({ table, number, bytes, extensions });
       }
       entry = end;
     }
-    return false;
+    return rules.map((it) => ({ ...it, tableEntries: number }));
+  }
+
+  #open(): number {
+    return withNamespace(this.#namespace, () =>
+      checked('socket', libc.socket(this.#family, SOCK_DGRAM | SOCK_CLOEXEC, 0)),
+    );
   }
 
   /** The rules of a table in the kernel's format; empty if there is no such table. */
   #read(table: string, withEntries = true): { info: Buffer; entries: Buffer } {
     const none = Buffer.alloc(0);
-    const fd = withNamespace(this.#namespace, () =>
-      checked('socket', libc.socket(this.#family, SOCK_DGRAM | SOCK_CLOEXEC, 0)),
-    );
+    const fd = this.#open();
     const get = (option: number, value: Buffer): number => {
       const length = Buffer.alloc(4);
       length.writeUInt32LE(value.length);

@@ -1,5 +1,3 @@
-import { AF_INET, AF_INET6 } from '../constants.ts';
-import { LegacyIptables } from '../host/legacy-iptables.ts';
 import { attribute, textAttribute } from '../host/nftables-reader.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
 import { NLM_F_DUMP } from '../socket/netlink-protocol.ts';
@@ -64,6 +62,8 @@ export class Ipset implements KernelSet {
   readonly #socket = new SetSocket();
   #hasTimeouts = false;
   #count = 0;
+  #seed = '';
+  #isUsed = false;
   /** Since the count was read. */
   #ownDeletes = 0;
   #refill: { readonly startMs: number; changedAtMs: number } | null = null;
@@ -78,6 +78,8 @@ export class Ipset implements KernelSet {
 
   describe(): SetFacts | null {
     const body = this.#list(LIST_HEADER)[0]?.body;
+    const wasUsed = this.#isUsed;
+    this.#isUsed = body !== undefined && isReferenced(body);
     if (body === undefined) return null;
     const header = (type: number): Buffer | undefined => headerOf(body, type);
     const flags = header(Header.flags)?.readUInt32BE() ?? 0;
@@ -85,6 +87,9 @@ export class Ipset implements KernelSet {
     const mask = header(Header.markMask) ?? header(Header.bitMask)?.subarray(4);
     this.#hasTimeouts = header(Header.timeout) !== undefined;
     this.index = attribute(body, Top.index)?.readUInt16BE() ?? -1;
+    const seed = header(Header.seed)?.toString('hex') ?? '';
+    // A new set was not flushed, however small it is.
+    if (seed !== this.#seed) [this.#seed, this.#count, this.#refill] = [seed, 0, null];
     this.#followCount(header(Header.count)?.readUInt32BE() ?? 0);
     this.#kind = kind;
     this.#isLockedByDump =
@@ -101,15 +106,25 @@ export class Ipset implements KernelSet {
       flags & Option.forceadd ? 'with forceadd, a copy would evict other elements' : null;
     return {
       type: words.filter(Boolean).join(' '),
-      instance: header(Header.seed)?.toString('hex') ?? '',
+      instance: seed,
       unsupported:
         kind === 'list:set' ? 'it is an ordered list of sets; replicate those instead' : evicts,
       needsPolling: true,
-      // A set can be destroyed only after its rules. The events of iptables-nft show that, but legacy iptables has none.
-      mayBeSwapped: this.#count > 0 || (isReferenced(body) && !hasLegacyRules()),
+      mayBeSwapped: wasUsed && this.#isUsed,
+      ipset: { size: this.#count, isUsed: this.#isUsed, hasTimeouts: this.#hasTimeouts },
       isLockedByDump: this.#isLockedByDump,
       isRefilling: this.#refill !== null,
     };
+  }
+
+  /** The indexes of the sets of the type `list:set` that have this one. */
+  listIndexes(): number[] {
+    const hasThis = ({ body }: Answer): boolean =>
+      attribute(body, Top.elements)?.includes(`${this.#name}\0`) === true;
+    return this.#otherHeaders()
+      .filter((body) => textAttribute(body, Top.type) === 'list:set')
+      .filter((body) => this.#list(0, textAttribute(body, Top.name)).some(hasThis))
+      .map((body) => attribute(body, Top.index)?.readUInt16BE() ?? -1);
   }
 
   /** Before its swap, an updater fills a spare set: one of the same type that no rule uses. That takes longer than a dump. */
@@ -185,8 +200,15 @@ export class Ipset implements KernelSet {
     [this.#count, this.#ownDeletes] = [count, 0];
   }
 
-  /** A list of all sets would lock each of them in turn, so they are read one by one. */
   #describeSpares(): string {
+    return this.#otherHeaders()
+      .filter((body) => textAttribute(body, Top.type) === this.#kind && !isReferenced(body))
+      .map((body) => body.toString('latin1'))
+      .join();
+  }
+
+  /** A list of all sets would lock each of them in turn, so they are read one by one. */
+  #otherHeaders(): Buffer[] {
     for (let index = 0; index < indexCount; index += 1) {
       this.#socket.add({ type: Command.nameByIndex }, (writer) => {
         writer.attributeU8(Top.version, VERSION);
@@ -196,9 +218,7 @@ export class Ipset implements KernelSet {
     const names = this.#socket.allAnswers().map(({ body }) => textAttribute(body, Top.name));
     return names
       .flatMap((name) => (name === this.#name ? [] : this.#list(LIST_HEADER, name)))
-      .filter(({ body }) => textAttribute(body, Top.type) === this.#kind && !isReferenced(body))
-      .map(({ body }) => body.toString('latin1'))
-      .join();
+      .map(({ body }) => body);
   }
 
   #list(flags: number, name = this.#name): Answer[] {
@@ -225,10 +245,6 @@ function headerOf(body: Buffer, type: number): Buffer | undefined {
 
 function isReferenced(body: Buffer): boolean {
   return Boolean(headerOf(body, Header.references)?.readUInt32BE());
-}
-
-function hasLegacyRules(): boolean {
-  return [AF_INET, AF_INET6].some((it) => new LegacyIptables(it, undefined).sizes() !== '');
 }
 
 function readElement(

@@ -21,8 +21,14 @@ export interface SetFacts {
   readonly unsupported: string | null;
   /** Whether elements change without events. */
   readonly needsPolling: boolean;
-  /** Whether a new instance may have come by `ipset swap`, with all its elements. */
+  /** Whether a new instance may have come by `ipset swap`: the ipset is in use, as it was at the last check. */
   readonly mayBeSwapped: boolean;
+  /** Only of an ipset. It is in use if a rule or a list refers to it, and then cannot be destroyed. */
+  readonly ipset?: {
+    readonly size: number;
+    readonly isUsed: boolean;
+    readonly hasTimeouts: boolean;
+  };
   /** Whether the kernel refuses `ipset swap` and `ipset destroy` during a dump. */
   readonly isLockedByDump?: boolean;
   /** A script seems to have flushed the ipset, and to be filling it. Its `ipset add` would fail on an element that is written meanwhile. */
@@ -55,6 +61,11 @@ export interface KernelSet {
   write(writes: readonly ElementWrite[]): ReadonlyMap<string, number>;
   /** Those of the keys whose ranges the kernel refuses beside the others. */
   conflicting?(keys: readonly string[], others: readonly string[]): readonly string[];
+  /** By key: the parts of its range that lie outside the others. Concatenated ranges have none. */
+  remainders?(
+    keys: readonly string[],
+    others: readonly string[],
+  ): ReadonlyMap<string, readonly string[]>;
   /** false while a dump could make another program's command fail. */
   mayDump?(): boolean;
   close(): void;

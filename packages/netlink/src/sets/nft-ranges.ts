@@ -3,6 +3,9 @@ import type { NftLayout } from './nft-layout.ts';
 /** The first and the last value of each field of a concatenation. They are big-endian, so they compare as texts. */
 type Box = readonly (readonly [first: string, last: string])[];
 
+/** Sorts after every key. A range that reaches the last value has no end. */
+const openEnd = '\uffff';
+
 /** The catch-all element has no box. */
 function boxesOf(keys: Iterable<string>, { fieldBytes, keyBytes }: NftLayout): Map<string, Box> {
   const boxes = new Map<string, Box>();
@@ -72,7 +75,7 @@ export function conflicting(
   layout: NftLayout,
 ): readonly string[] {
   if (keys.length === 0 || others.length === 0) return [];
-  if (layout.hasPairs) return overlappingPairs(keys, others, layout);
+  if (layout.hasPairs) return [...remainders(keys, others, layout).keys()];
   if (layout.fieldBytes.length === 0) return [];
   const boxes = [...boxesOf(others, layout).values()];
   return [...boxesOf(keys, layout)].flatMap(([key, a]) =>
@@ -80,20 +83,31 @@ export function conflicting(
   );
 }
 
-function overlappingPairs(
+/** For each plain range that overlaps one of the others: its parts outside them. */
+export function remainders(
   keys: readonly string[],
   others: readonly string[],
-  { keyBytes }: NftLayout,
-): string[] {
+  { keyBytes, hasPairs }: NftLayout,
+): Map<string, string[]> {
+  const result = new Map<string, string[]>();
+  if (!hasPairs || keys.length === 0) return result;
   const startOf = (key: string): string => key.slice(0, keyBytes);
-  const endOf = (key: string): string => key.slice(keyBytes) || '\uffff';
+  const endOf = (key: string): string => key.slice(keyBytes) || openEnd;
   const sorted = others.filter(Boolean).sort();
-  let at = 0;
-  return keys
-    .filter(Boolean)
-    .sort()
-    .filter((key) => {
-      while (at < sorted.length && endOf(sorted[at]!) <= startOf(key)) at += 1;
-      return at < sorted.length && startOf(sorted[at]!) < endOf(key);
-    });
+  let first = 0;
+  for (const key of keys.filter(Boolean).sort()) {
+    const end = endOf(key);
+    const parts: string[] = [];
+    let from = startOf(key);
+    while (first < sorted.length && endOf(sorted[first]!) <= from) first += 1;
+    for (let at = first; at < sorted.length && startOf(sorted[at]!) < end; at += 1) {
+      const other = sorted[at]!;
+      if (startOf(other) > from) parts.push(from + startOf(other));
+      if (endOf(other) > from) from = endOf(other);
+    }
+    if (from === startOf(key)) continue;
+    if (from < end) parts.push(from + key.slice(keyBytes));
+    result.set(key, parts);
+  }
+  return result;
 }

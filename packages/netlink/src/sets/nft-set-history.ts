@@ -1,4 +1,4 @@
-import { textAttribute } from '../host/nftables-reader.ts';
+import { attribute, textAttribute } from '../host/nftables-reader.ts';
 import { Message } from '../queue/nft-transaction.ts';
 import type { KernelElement } from './kernel-set.ts';
 import { byKey, type Listed, readElements } from './nft-elements.ts';
@@ -7,6 +7,7 @@ import type { NftEvent } from './nft-set-events.ts';
 
 /** NFT_MSG_DELSET and NFT_MSG_DESTROYSET. */
 const removals = [11, 29];
+const RULE_EXPRESSIONS = 4;
 
 /** Elements that one transaction has added or deleted, or a change of the set itself. */
 export interface ElementEvents {
@@ -18,6 +19,8 @@ export interface ElementEvents {
   readonly kind: 'elements' | 'loaded' | 'created' | 'removed';
   readonly isAdded: boolean;
   readonly isOwn: boolean;
+  /** false only if the events show that no rule has used the set since it was created. */
+  readonly isUsed: boolean;
   readonly elements: ReadonlyMap<string, KernelElement>;
   readonly transaction: number;
   /** As in `SetFacts`, at that time. */
@@ -29,12 +32,18 @@ export interface ElementEvents {
 export class NftSetHistory {
   /** After the last event. null while there is no such set, and undefined if events are missing. */
   layout: NftLayout | null | undefined;
+  #isUsed = true;
   readonly #name: string;
   readonly #ownPortId: number;
 
   constructor(name: string, ownPortId: number) {
     this.#name = name;
     this.#ownPortId = ownPortId;
+  }
+
+  onLostEvents(): void {
+    this.layout = undefined;
+    this.#isUsed = true;
   }
 
   /** @param events of the set's table, in whole transactions */
@@ -48,7 +57,8 @@ export class NftSetHistory {
     const own = this.#follow(events);
     const { layout } = this;
     const isOwn = portId === this.#ownPortId;
-    const head = { transaction, isOwn, type: layout?.type ?? '', unsupported: null };
+    const isUsed = this.#isUsed;
+    const head = { transaction, isOwn, isUsed, type: layout?.type ?? '', unsupported: null };
     if (!layout)
       return before ? [{ ...head, kind: 'removed', isAdded: false, elements: new Map() }] : [];
     const runs = runsOf(own, (it) => it.type).map((run) => {
@@ -79,7 +89,9 @@ export class NftSetHistory {
       else if (removals.includes(it.type) && isOfSet()) [this.layout, own] = [null, []];
       // The kernel also sends this when a file declares a set that exists.
       else if (it.type === Message.newSet && this.layout === null && isOfSet())
-        this.layout = layoutOf(it.body, []);
+        [this.layout, this.#isUsed] = [layoutOf(it.body, []), false];
+      else if (it.type === Message.newRule)
+        this.#isUsed ||= attribute(it.body, RULE_EXPRESSIONS)?.includes(`${this.#name}\0`) === true;
     }
     return own;
   }

@@ -18,7 +18,7 @@ import {
 } from './kernel-set.ts';
 import { byKey, dataOf, type Listed, readElements, writeElement } from './nft-elements.ts';
 import { fillersIn, layoutOf, type NftLayout } from './nft-layout.ts';
-import { conflicting, dependsOnOrder } from './nft-ranges.ts';
+import { conflicting, dependsOnOrder, remainders } from './nft-ranges.ts';
 import type { NftEvent } from './nft-set-events.ts';
 import { type ElementEvents, NftSetHistory } from './nft-set-history.ts';
 import { writeElements } from './nft-writes.ts';
@@ -75,7 +75,7 @@ export class NftSet implements KernelSet {
   /** @param events null if some were lost @returns whether the set or its table may have changed */
   isAffectedBy(events: readonly NftEvent[] | null): boolean {
     const own = events && this.#ofTable(events);
-    if (own === null) this.#history.layout = undefined;
+    if (own === null) this.#history.onLostEvents();
     if (own?.every(({ set }) => set !== null)) return own.some(({ set }) => set === this.#name);
     [this.#fillers, this.#unsupported] = [null, null];
     return true;
@@ -166,6 +166,13 @@ export class NftSet implements KernelSet {
 
   conflicting(keys: readonly string[], others: readonly string[]): readonly string[] {
     return conflicting(keys, others, this.#layout);
+  }
+
+  remainders(
+    keys: readonly string[],
+    others: readonly string[],
+  ): ReadonlyMap<string, readonly string[]> {
+    return remainders(keys, others, this.#layout);
   }
 
   close(): void {

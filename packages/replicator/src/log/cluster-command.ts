@@ -112,7 +112,8 @@ export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
     case CommandKind.sets: {
       const { node, run, sequence, atMs, wallMs, declared, set, rows, bootIndex } = command.batch;
       const fields = [node, run, sequence, atMs, wallMs, declared, set, rows];
-      return bootIndex === undefined ? fields : [...fields, bootIndex];
+      if (bootIndex === undefined) return fields;
+      return command.batch.knowsSources ? [...fields, bootIndex, 1] : [...fields, bootIndex];
     }
     case CommandKind.token: {
       const { type, name, version, details } = command.record;
@@ -194,6 +195,7 @@ function readSetBatch(read: FieldReader): SetBatch {
     set: read.text('set'),
     rows: read.bytes('rows'),
     ...(read.hasMore && { bootIndex: read.integer('bootIndex') }),
+    ...(read.hasMore && { knowsSources: read.integer('knowsSources') === 1 }),
   };
 }
 

@@ -9,9 +9,10 @@ import { CommandKind } from './command-kind.ts';
  * join, preparation of planned moves, and members that are removed are forgotten. 2: questions and answers, the active node
  * reports whether its kernel is in the log, and standbys report the flows that they forward. 3: token records, generations, the steering map, settings, sets and compressed batches.
  * 4: the rows of sets have their source, steering has a home bucket, and a batch lists closed connections without giving them rows.
+ * 5: the rows of sets tell a known declaration from a guessed one.
  * A program reads every level up to its own (ADR 5).
  */
-export const ownFeatureLevel = 4;
+export const ownFeatureLevel = 5;
 export const closedListLevel = 4;
 
 /** The level from which on a kind of command may stand in the log. */

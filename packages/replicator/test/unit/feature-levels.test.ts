@@ -36,20 +36,20 @@ describe('feature levels', () => {
           Number(kind > CommandKind.prepared) +
           Number(kind > CommandKind.answer),
       );
-    expect(ownFeatureLevel).toBe(4);
+    expect(ownFeatureLevel).toBe(5);
   });
 
   it('the leader raises the level once, when every member has said that it knows it', async () => {
     const cluster = await clusterWithOlder();
-    expect(levelsOf(cluster)).toEqual([4, 4, 4]);
+    expect(levelsOf(cluster)).toEqual([5, 5, 5]);
     expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
     cluster.elect('fw2');
     await cluster.clock.advance(10_000);
     expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
     expect(kindsOf(cluster)).not.toContain(CommandKind.rollCall);
     const status = adminOf(cluster.node('fw3')).status();
-    expect(status.featureLevel).toBe(4);
-    expect(status.members.map(({ featureLevel }) => featureLevel)).toEqual([4, 4, 4]);
+    expect(status.featureLevel).toBe(5);
+    expect(status.members.map(({ featureLevel }) => featureLevel)).toEqual([5, 5, 5]);
   });
 
   it('while one member is older, nothing that it cannot read comes into the log', async () => {
@@ -80,7 +80,7 @@ describe('feature levels', () => {
     older.isOlder = false;
     await older.start();
     await cluster.clock.advance(1_000);
-    expect(levelsOf(cluster)).toEqual([4, 4, 4]);
+    expect(levelsOf(cluster)).toEqual([5, 5, 5]);
     const survey = adminOf(cluster.node('fw2')).survey();
     await cluster.clock.advance(1_000);
     expect((await survey).nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
@@ -113,7 +113,7 @@ describe('feature levels', () => {
     await leader.start();
     expect(leader.state.member('fw2')?.featureLevel).toBe(0);
     await cluster.clock.advance(4_000);
-    expect(levelsOf(cluster)).toEqual([4, 4, 4]);
+    expect(levelsOf(cluster)).toEqual([5, 5, 5]);
     const since = kindsOf(cluster).slice(before);
     expect(since.filter((kind) => kind === CommandKind.rollCall)).toHaveLength(1);
   });

@@ -1,11 +1,13 @@
 import { expect, it } from 'vitest';
 import { ClusterState } from '../../src/log/cluster-state.ts';
+import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
 import {
   deleted,
   encodeRows,
   Operation,
   SetMerge,
   SetTable,
+  Source,
   setLimits,
 } from '../../src/log/sets/index.ts';
 
@@ -71,4 +73,17 @@ it('after a restart, an element that the first dump has skipped is not deleted',
   apply(table, batchOf(Operation.add, ['skipped', 'gone']));
   merge.join(table.sets.get(set), { kind: 'same', index: sequence }, 0, () => ['gone']);
   expect([...merge.take(9).keys()]).toEqual(['gone']);
+});
+
+it.for([
+  { knowsSources: false, left: ['declared'] },
+  { knowsSources: true, left: ['guessed'] },
+])('boots delete the rows that their release takes for declared: %o', ({ knowsSources, left }) => {
+  const table = new SetTable();
+  const rowFrom = (source) => [source, { ...element, tag: Operation.add, source: Source[source] }];
+  apply(table, batchOf(0, [], { rows: encodeRows(new Map(['guessed', 'declared'].map(rowFrom))) }));
+  const batch = batchOf(0, [], { bootIndex: sequence, knowsSources });
+  apply(table, decodeCommand(encodeCommand({ kind: CommandKind.sets, batch })).batch);
+  const live = [...table.sets.get(set).rows].filter(([, it]) => it.expiresMs > 0);
+  expect(live.map(([key]) => key)).toEqual(left);
 });

@@ -114,7 +114,7 @@ export class SavedSet {
   #classify(key: string, isUrgent: boolean, round: SaveRound): void {
     const row = this.merge.changes.combined(key);
     const saved = this.changes.get(key)?.row;
-    // The next boot declares its elements again.
+    // An element that loses its declaration is only kept longer.
     if (row === undefined || row.tag === Operation.declare) this.#withdraw(key, round);
     else if (saved && isSameChange(saved, row)) this.#dequeue(key);
     else if (isUrgent || row.tag === Operation.delete) this.#save(key, round);

@@ -1,14 +1,16 @@
 import type { Origin, SetMerge } from './set-merge.ts';
-import { deleted, Operation, type SetRow, Source } from './set-row.ts';
+import { deleted, isUnknown, Operation, Source } from './set-row.ts';
 
 /** The elements with which a set was created. */
 export interface SetLoad {
   readonly keys: ReadonlySet<string>;
+  /** Those of the keys that are known to belong to the load. The others may be bans. */
+  readonly declared: ReadonlySet<string>;
   /**
    * - `exact`: one transaction has created the set with these keys.
    * - `watched`: the set was created a moment ago, and had these keys when it stopped growing.
    * - `suspected`: the same, but it may be the old ipset with new rules.
-   * - `found`: the set had these keys when the node started. Some may have been added at run time.
+   * - `found`: the set had these keys when the node started.
    */
   readonly evidence: 'exact' | 'watched' | 'suspected' | 'found';
 }
@@ -20,47 +22,77 @@ export interface LoadContext {
   readonly nowMs: number;
   /** Those of the keys that the kernel refuses beside the others. */
   conflicting(keys: readonly string[], others: readonly string[]): readonly string[];
+  /** By key: the parts of its range that lie outside the others. */
+  remainders(
+    keys: readonly string[],
+    others: readonly string[],
+  ): ReadonlyMap<string, readonly string[]>;
 }
 
 /**
- * Call it after `join`. A reload deletes the elements of the load before. A boot deletes none, because the other firewalls carry the
- * traffic meanwhile, and the program that fills the set may not have run yet. See `SetBatch.bootIndex`.
+ * Call it after `join`. A reload deletes the elements that an earlier load is known to have declared. A boot deletes none, because the other
+ * firewalls carry the traffic meanwhile, and the program that fills the set may not have run yet. See `SetBatch.bootIndex`.
+ *
+ * @returns the number of elements that a reload lacks, and that come back only because their source is unknown
  */
-export function followLoad(merge: SetMerge, load: SetLoad, context: LoadContext): void {
-  if (context.origin.kind === 'reloaded') deleteReplaced(merge, load, context);
+export function followLoad(merge: SetMerge, load: SetLoad, context: LoadContext): number {
+  const unknown = context.origin.kind === 'reloaded' ? deleteReplaced(merge, load, context) : 0;
   for (const key of load.keys) declare(merge, key, load, context);
+  return unknown;
 }
 
-function deleteReplaced(merge: SetMerge, { keys }: SetLoad, context: LoadContext): void {
-  const { origin, foundHere, nowMs } = context;
-  // Elements with timeouts, in a set that is loaded empty, are a portal's clients or the like.
-  const isReplaced = ({ source, expiresMs }: SetRow): boolean =>
-    source === Source.declared ||
-    (source === Source.swapped && keys.size > 0) ||
-    (source === foundHere && (keys.size > 0 || !Number.isFinite(expiresMs)));
+function deleteReplaced(merge: SetMerge, { keys }: SetLoad, context: LoadContext): number {
+  const { origin, nowMs } = context;
+  const merged: string[] = [];
   const returning: string[] = [];
+  let unknown = 0;
   for (const key of [...merge.dirty]) {
     const row = merge.newest(key);
     if (row === undefined || row.expiresMs <= nowMs || merge.known.has(key)) continue;
-    if (isReplaced(row) && (merge.logged(key)?.tag ?? 0) <= origin.index)
-      merge.note(key, deleted, Operation.delete);
+    const isEarlier = (merge.logged(key)?.tag ?? 0) <= origin.index;
+    if (isEarlier && row.source === Source.declared) merge.note(key, deleted, Operation.delete);
+    else if (isEarlier && row.source === Source.merged) merged.push(key);
     else returning.push(key);
+    if (isUnknown(row.source)) unknown += 1;
   }
-  for (const key of context.conflicting(returning, [...keys]))
-    merge.note(key, deleted, Operation.delete);
+  if (merged.length > 0)
+    cutOut(merge, merged, [...keys, ...merge.deletedFrom(Source.declared)], context);
+  cutOut(merge, returning, [...keys], context);
+  return unknown;
 }
 
-function declare(merge: SetMerge, key: string, { evidence }: SetLoad, context: LoadContext): void {
+/** Replaces each range that overlaps a declared one by its other parts. */
+function cutOut(
+  merge: SetMerge,
+  keys: readonly string[],
+  declared: readonly string[],
+  context: LoadContext,
+): void {
+  const overlapping = context.conflicting(keys, declared);
+  const remainders = context.remainders(overlapping, declared);
+  for (const key of overlapping) {
+    const row = merge.newest(key)!;
+    merge.note(key, deleted, Operation.delete);
+    for (const part of remainders.get(key) ?? []) {
+      merge.note(part, row, Operation.add);
+      merge.dirty.add(part);
+    }
+  }
+}
+
+function declare(merge: SetMerge, key: string, load: SetLoad, context: LoadContext): void {
   const { origin, foundHere, nowMs } = context;
+  const { evidence } = load;
   const [own, row, logged] = [merge.known.get(key), merge.newest(key), merge.logged(key)];
   const isNew = logged === undefined || logged.expiresMs <= nowMs;
   if (own === undefined || (evidence === 'suspected' && !isNew && row!.expiresMs > 0)) return;
-  const isSure = evidence === 'exact' || (evidence !== 'found' && isNew);
-  const source = isSure ? Source.declared : foundHere;
-  // A node without a position may have lost its disk, and then finds its own copies.
-  const mayBeCopy = origin.index === 0 && !isNew && !logged.source;
+  // A program such as fail2ban adds its bans again when it has created the set.
+  const mayBeBan = evidence !== 'exact' && !isNew && !logged.source;
+  const isDeclared = load.declared.has(key) && !mayBeBan;
+  const otherSource = isNew ? foundHere : logged.source;
+  const source = isDeclared ? Source.declared : otherSource;
   if (origin.kind === 'reloaded' && evidence !== 'found')
     merge.note(key, own, Operation.add, source);
-  else if (row !== undefined && row.expiresMs > nowMs && !mayBeCopy)
+  else if (row !== undefined && row.expiresMs > nowMs && (isNew || source === Source.declared))
     merge.note(key, row, Operation.declare, source);
 }

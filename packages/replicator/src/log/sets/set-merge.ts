@@ -317,6 +317,15 @@ export class SetMerge {
     return this.changes.newest(key) ?? this.logged(key);
   }
 
+  /** The keys that are deleted, and have this source. */
+  deletedFrom(source: number): string[] {
+    const keys = new Set([...(this.#stored?.rows.keys() ?? []), ...this.changes.keys()]);
+    return [...keys].filter((key) => {
+      const row = this.newest(key);
+      return row?.expiresMs === 0 && row.source === source;
+    });
+  }
+
   /** In local time. */
   logged(key: string): SetRow | undefined {
     const row = this.#stored?.rows.get(key);

@@ -21,20 +21,34 @@ export interface SetRow extends SetElement {
 }
 
 /**
- * The next load replaces the elements that the last one has declared, and unless it is empty, those that an `ipset swap` has brought.
- * The elements of release 0.3.0 count as added at run time.
+ * How an element came into the set. A load replaces only those that are known to be declared.
+ * Releases 0.4.0 and 0.5.0 have stored `guessed` and `swapped`, also for bans. Like a result of `foundOn`, they mean that the source is unknown.
  */
-export const Source = { runTime: 0, declared: 1, swapped: 2 } as const;
+export const Source = {
+  runTime: 0,
+  guessed: 1,
+  swapped: 2,
+  /** From feature level 5. */
+  declared: 0x200_0000,
+  /** From feature level 5: a range that nft has made of a declared one, and perhaps of run-time elements. */
+  merged: 0x200_0001,
+} as const;
 
-/** The source of an element that one firewall has had, perhaps from a load. Only a load on that firewall replaces it. */
+/** The source of an element that a firewall has had before raftwalld could see how it came there. */
 export function foundOn(node: string): number {
   return 3 + createHash('sha256').update(node).digest().readUIntBE(0, 3);
 }
 
-/** An element that two firewalls have had by themselves comes from their files. */
+export function isUnknown(source: number = Source.runTime): boolean {
+  return source !== Source.runTime && source < Source.declared;
+}
+
+/** Knowledge wins. The result for two unknown sources must not change, because members of all releases apply the same log. */
 export function combinedSource(a: number = Source.runTime, b: number = Source.runTime): number {
   if (a === Source.runTime || a === b) return b;
-  return b === Source.runTime ? a : Source.declared;
+  if (b === Source.runTime) return a;
+  if (isUnknown(a) && isUnknown(b)) return Source.guessed;
+  return a === Source.declared || b === Source.declared ? Source.declared : Source.merged;
 }
 
 /** Only `add` brings a deleted element back, so a late renewal cannot. `extend` never shortens a timeout. `declare` changes only the source. */
@@ -120,5 +134,14 @@ export function withoutSources(rows: ReadonlyMap<string, SetRow>): ReadonlyMap<s
     [...rows]
       .filter(([, it]) => it.tag !== Operation.declare)
       .map(([key, it]) => [key, rowOf({ ...it, statements: undefined }, it.tag)]),
+  );
+}
+
+/** The operations for a cluster with members of feature level 4. Their reloads delete elements of any source but run time. */
+export function asRunTime(rows: ReadonlyMap<string, SetRow>): ReadonlyMap<string, SetRow> {
+  return new Map(
+    [...rows]
+      .filter(([, it]) => it.tag !== Operation.declare)
+      .map(([key, it]) => [key, rowOf(it, it.tag)]),
   );
 }

@@ -34,6 +34,8 @@ export interface SetBatch {
    * A declared element is deleted when every firewall has booted without it, as it would be on a single firewall.
    */
   readonly bootIndex?: number | undefined;
+  /** From feature level 5. Without it, `bootIndex` is about the rows with the source `guessed`. */
+  readonly knowsSources?: boolean | undefined;
 }
 
 export interface StoredSet {
@@ -62,6 +64,11 @@ export function setId(name: string, type: string): string {
 
 function nameOf(id: string): string {
   return id.split('\n')[0]!;
+}
+
+/** A declared element that is deleted and added again before the next load is still a declared one. */
+function staysDeclared(row: SetRow | undefined): boolean {
+  return row?.source === Source.guessed || (row?.source === Source.declared && row.expiresMs === 0);
 }
 
 /** The replicated elements of named sets. It is a pure function of the log. */
@@ -144,16 +151,23 @@ export class SetTable {
   }
 
   /** @returns the keys that it has deleted */
-  #endLoad(set: StoredSet, { node, bootIndex, set: id }: SetBatch, index: number): string[] {
+  #endLoad(set: StoredSet, batch: SetBatch, index: number): string[] {
+    const { node, bootIndex, set: id } = batch;
+    const replaced = batch.knowsSources ? Source.declared : Source.guessed;
     const boots = new Map(bootIndex ? [...(set.boots ?? []), [node, bootIndex]] : []);
     const writers = [...this.writers].filter(([, it]) => it.declared.includes(id));
     set.boots = writers.map(([it]) => [it, boots.get(it) ?? 0]);
     const oldest = Math.min(bootIndex!, ...set.boots.map(([, it]) => it));
+    // The deleted rows show which part of a merged range was declared.
+    const hasMerged = [...set.rows.values()].some(
+      ({ source, expiresMs }) => source === Source.merged && expiresMs >= this.atMs,
+    );
     const keys: string[] = [];
     set.rows.forEach((row, key) => {
       const { source, tag, expiresMs } = row;
-      if (source && expiresMs < this.atMs) set.rows.set(key, rowOf(row, tag));
-      else if (source === Source.declared && tag <= oldest) keys.push(key);
+      const isDead = expiresMs < this.atMs;
+      if (isDead && source && !hasMerged) set.rows.set(key, rowOf(row, tag));
+      else if (!isDead && source === replaced && tag <= oldest) keys.push(key);
     });
     for (const key of keys) this.#put(set, key, rowOf(deleted, index));
     return keys;
@@ -167,9 +181,8 @@ export class SetTable {
     const row = set.rows.get(key);
     const { tag } = operation;
     if (tag !== Operation.add && (row === undefined || row.expiresMs === 0)) return;
-    // A declared element that is deleted and added again before the next load is still a declared one.
     const isFresh =
-      tag === Operation.add && row?.source !== Source.declared && (row?.expiresMs ?? 0) < this.atMs;
+      tag === Operation.add && (row?.expiresMs ?? 0) < this.atMs && !staysDeclared(row);
     const source = combinedSource(isFresh ? Source.runTime : row?.source, operation.source);
     if (tag === Operation.declare) this.#put(set, key, rowOf(row!, index, source));
     else if (tag !== Operation.extend) {
