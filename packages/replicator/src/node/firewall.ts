@@ -392,22 +392,23 @@ export class Firewall {
   }
 
   #onAddresses(): void {
-    const { addresses, kernel, wake } = this.context;
+    const { addresses, kernel, allVips, wake } = this.context;
     const before = this.#addresses;
     this.#addresses = new Set(addresses.current());
     const lost = [...before].filter((address) => !this.#addresses.has(address));
     // The traffic may move. Its last events must be in the log before the next activation.
     if (lost.length > 0) kernel.hurry();
-    // The kernel destroys masqueraded flows with their address. An address of no group concerns all groups.
-    const isVip = (address: string): boolean =>
-      this.groups.some(({ virtualAddresses }) => virtualAddresses.has(address));
+    // A VIP of no group concerns all groups.
+    const isSharedVip = (address: string): boolean =>
+      allVips().includes(address) && !this.groups.some((it) => it.virtualAddresses.has(address));
     const added = [...this.#addresses].filter((address) => !before.has(address));
     for (const group of this.groups) {
       const { virtualAddresses, parts } = group;
       if (parts.tenure.isHeld) parts.tenure.check();
       if (lost.some((it) => virtualAddresses.has(it))) parts.capture.destroys.onVip(false);
       if (added.some((it) => virtualAddresses.has(it))) group.onVipAdded();
-      if (lost.some((it) => virtualAddresses.has(it) || !isVip(it))) parts.capture.onAddressLost();
+      const hasLostVip = lost.some((it) => virtualAddresses.has(it) || isSharedVip(it));
+      parts.capture.onAddressesLost(lost, hasLostVip);
     }
     this.ownAddresses.check();
     this.#checkAddresses();

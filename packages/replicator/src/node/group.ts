@@ -350,7 +350,7 @@ export class TrafficGroup {
   /** A VIP may leave and return before VRRP reports either. Only a promotion restores the masqueraded flows that went with it. */
   onVipAdded(): void {
     this.parts.capture.destroys.onVip(true);
-    if (this.role.name !== 'active' || !this.parts.capture.destroys.areSuspended) return;
+    if (this.role.name !== 'active' || !this.parts.capture.destroys.lostAddresses.hasVip) return;
     this.parts.tenure.end();
     this.dispatch({ kind: 'sequence-lost' });
   }

@@ -91,12 +91,16 @@ export class Capture {
   }
 
   /**
-   * Rule K6: from now on until the next activation nothing is said to have ended. When there is none, the traffic has stayed here,
-   * and it was another address: what it took with it has ended.
+   * The deletes of the flows that use these addresses wait for the next activation. If none follows, the traffic has stayed here,
+   * and the flows that the kernel has destroyed with them have ended.
+   *
+   * @param hasVip whether one of them is a VIP of this group
    */
-  onAddressLost(): void {
-    if (!this.running) return;
-    this.destroys.suspend();
+  onAddressesLost(addresses: readonly string[], hasVip: boolean): void {
+    if (!this.running || addresses.length === 0) return;
+    const { lostAddresses } = this.destroys;
+    if (hasVip) lostAddresses.addVip();
+    for (const address of addresses) lostAddresses.add(address);
     // The next node may be about to activate.
     this.flush();
   }
@@ -173,17 +177,21 @@ export class Capture {
     return table.size + this.window.uncommitted >= state.flowsMax;
   }
 
-  /** A flow that a dump shows and the table has otherwise (`known`) or lacks; `whole` entries carry every attribute. */
-  report(flow: FlowFields, known: boolean): void {
+  /** A flow that a dump shows and the table has otherwise (`known`) or lacks. @returns whether it goes to the log */
+  report(flow: FlowFields, known: boolean): boolean {
     const probe = this.#probe.set(flow);
-    if (!this.running || this.window.pendingKind(probe)) return;
-    if (known) this.window.put(probe, PendingKind.update, flow);
-    else if (this.isDue(flow)) {
-      // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
-      const replied = this.#context.hasGap() ? seenReply : assured;
-      if (flow.status & replied) this.#syncOf(flow)?.onDumped(flow);
-      this.#create(probe, flow);
+    if (!this.running || this.window.pendingKind(probe)) return false;
+    if (known) {
+      this.window.put(probe, PendingKind.update, flow);
+      return true;
     }
+    if (!this.isDue(flow)) return false;
+    // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
+    const replied = this.#context.hasGap() ? seenReply : assured;
+    if (flow.status & replied) this.#syncOf(flow)?.onDumped(flow);
+    const hasCapacity = !this.isFull;
+    this.#create(probe, flow);
+    return hasCapacity;
   }
 
   /** Whether an admitted flow should be in the table by now. A flow in mode `delayed` whose age is not known is. */
@@ -200,19 +208,23 @@ export class Capture {
     this.#context.counters.touches += 1;
   }
 
-  /** A flow whose row shall go: surely gone from the kernel (rule K9), or out of the domain (rule K1). */
-  reportGone(flow: FlowFields): void {
+  /** A flow whose row shall go: surely gone from the kernel (rule K9), or out of the domain (rule K1). @returns whether the delete goes to the log */
+  reportGone(flow: FlowFields): boolean {
     const probe = this.#probe.set(flow);
-    if (!this.running || this.destroys.areSuspended || this.window.pendingKind(probe)) return;
+    if (!this.running || this.window.pendingKind(probe)) return false;
+    if (this.destroys.isDelayed(probe)) return false;
     this.window.put(probe, PendingKind.delete, flow);
+    return true;
   }
 
-  /** A flow that this node itself has deleted in the kernel; call `flush` behind the last. */
-  deleted(flow: FlowFields): void {
-    if (!this.running) return;
+  /** A flow that this node itself has deleted in the kernel; call `flush` behind the last. @returns whether a delete goes to the log */
+  deleted(flow: FlowFields): boolean {
+    if (!this.running) return false;
     const probe = this.#probe.set(flow);
     this.#lookups.forget(probe);
-    if (this.window.isKnown(probe)) this.destroys.end(probe, flow, true);
+    if (!this.window.isKnown(probe)) return false;
+    this.destroys.end(probe, flow, true);
+    return true;
   }
 
   /** A tuple that begins again is another flow, and nothing of the old one is kept. */

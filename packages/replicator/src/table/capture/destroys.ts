@@ -1,4 +1,4 @@
-import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { SlotFlag } from '../../flows/local-flag.ts';
 import { copyOfFlow } from '../../flows/packed-flows.ts';
@@ -8,6 +8,7 @@ import type { TableContext } from '../context.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { CaptureWindow } from './capture-window.ts';
 import type { ForeignDeletes } from './foreign-deletes.ts';
+import { LostAddresses } from './lost-addresses.ts';
 
 export interface DestroysContext extends TableContext {
   readonly applier: Applier;
@@ -24,30 +25,31 @@ const cleanUpMsMax = 10_000;
 
 /** Decides what the DESTROY of a replicated flow means: a delete in the log, a deferred delete, or a flow to restore. */
 export class Destroys {
+  /** The deletes of the flows that use them wait. */
+  readonly lostAddresses: LostAddresses;
   readonly #context: DestroysContext;
   readonly #held: WaitingList<FlowFields>;
   readonly #probe = new FlowKeyProbe();
+  readonly #row = new FlowRecord();
   #vipLostAtMs = Number.NEGATIVE_INFINITY;
   #isVipBack = false;
-  #suspendedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: DestroysContext) {
     this.#context = context;
     const { destroyHoldMs, heldDestroysMax } = context.options.capture;
+    this.lostAddresses = new LostAddresses(stayedHolds * destroyHoldMs, context.clock);
     this.#held = new WaitingList(destroyHoldMs, heldDestroysMax, context.clock, (flow) =>
       this.#onReleased(flow),
     );
   }
 
-  get areSuspended(): boolean {
-    return this.#context.clock.nowMs() < this.#suspendedUntilMs;
-  }
-
-  /** An address was lost. The kernel destroys masqueraded flows with it, and they may go on through another firewall. */
-  suspend(): void {
-    const stayedMs = stayedHolds * this.#context.options.capture.destroyHoldMs;
-    this.#suspendedUntilMs = this.#context.clock.nowMs() + stayedMs;
-    this.#held.clear();
+  /** Whether the delete of the row with this key has to wait. */
+  isDelayed(probe: FlowKeyProbe): boolean {
+    const { table } = this.#context;
+    const slot = table.findProbe(probe);
+    if (slot < 0) return false;
+    table.read(slot, this.#row);
+    return this.lostAddresses.areUsedBy(this.#row);
   }
 
   onVip(isPresent: boolean): void {
@@ -65,7 +67,7 @@ export class Destroys {
   }
 
   clear(): void {
-    this.#suspendedUntilMs = Number.NEGATIVE_INFINITY;
+    this.lostAddresses.clear();
     this.#held.clear();
   }
 
@@ -93,7 +95,7 @@ export class Destroys {
     const { window, onUnnotedLoss } = this.#context;
     // A pending operation may replace the row, and its flags with it.
     if (!this.#mark(probe, SlotFlag.cutShort) || window.pendingKind(probe)) onUnnotedLoss();
-    if (!this.areSuspended) this.#held.add(probe.text(), copyOfFlow(flow));
+    if (!this.lostAddresses.areUsedBy(flow)) this.#held.add(probe.text(), copyOfFlow(flow));
   }
 
   /** An operator's delete is replicated, unless the configuration says otherwise. */
@@ -110,7 +112,7 @@ export class Destroys {
   #onReleased(flow: FlowFields): void {
     const { window } = this.#context;
     const probe = this.#probe.set(flow);
-    if (!window.isKnown(probe)) return;
+    if (!window.isKnown(probe) || this.lostAddresses.areUsedBy(flow)) return;
     this.end(probe, flow);
     window.flush();
   }

@@ -59,8 +59,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     while (this.#stranded.count > 0 && applier.writesKernel && !isOver()) {
       const flows = this.#stranded.takePage();
       await kernel.order(Reason.delete, flows);
-      for (const flow of flows) capture.deleted(flow);
-      this.counts.deleted += flows.length;
+      for (const flow of flows) if (capture.deleted(flow)) this.counts.deleted += 1;
       await this.afterPage();
     }
     capture.flush();
@@ -82,8 +81,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     if (capture.window.pendingKind(this.key)) return;
     const attributes = entryDifference('kernel', row, entry);
     if (attributes !== 0) {
-      this.counts.updated += 1;
-      capture.report(entry, attributes !== FlowAttribute.reply);
+      if (capture.report(entry, attributes !== FlowAttribute.reply)) this.counts.updated += 1;
     } else if (hold.hasMoved(row, entry)) capture.touch(entry);
   }
 
@@ -93,8 +91,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     if (!this.#isAdmitted(entry) || !capture.isDue(entry)) return false;
     if (isReplied(entry) && this.#found.length < foundMax)
       this.#found.push(new FlowKeyProbe().set(entry));
-    this.counts.created += 1;
-    capture.report(entry, false);
+    if (capture.report(entry, false)) this.counts.created += 1;
     return false;
   }
 
@@ -121,12 +118,10 @@ export class ActiveScan extends Scan<ActiveScanContext> {
    * yet. Then the flow lives on here, and its row goes with it.
    */
   protected override onOutsider(): void {
-    const { domain, capture } = this.context;
+    const { domain } = this.context;
     const exclusion = domain.exclusion(this.row);
-    if (exclusion === 'filter') {
-      capture.reportGone(this.row);
-      this.counts.deleted += 1;
-    } else if (domain.isStranded(this.row)) this.#stranded.add(this.row);
+    if (exclusion === 'filter') this.#delete(this.row);
+    else if (domain.isStranded(this.row)) this.#stranded.add(this.row);
     else if (exclusion === 'address' && this.#isOverdue) this.#gone.add(this.row);
   }
 
@@ -165,20 +160,22 @@ export class ActiveScan extends Scan<ActiveScanContext> {
 
   /** A dump may skip entries, so each is looked up first. */
   async #reportGone(flows: readonly FlowRecord[]): Promise<void> {
-    const { kernel, capture, touched, slice, isOver } = this.context;
+    const { kernel, touched, slice, isOver } = this.context;
     const gone = new Set(flows);
     await kernel.lookup(
       flows,
       'original',
       (at, entry) => sameKey(entry, flows[at]!) && gone.delete(flows[at]!),
     );
-    for (const flow of gone) {
-      if (isOver() || touched.has(this.key.set(flow))) continue;
-      this.counts.deleted += 1;
-      if (this.context.revoked.has(flow)) capture.deleted(flow);
-      else capture.reportGone(flow);
-    }
+    for (const flow of gone) if (!isOver() && !touched.has(this.key.set(flow))) this.#delete(flow);
     await this.afterPage();
     if (slice.isOver) await slice.next();
+  }
+
+  #delete(flow: FlowFields): void {
+    const { capture, revoked } = this.context;
+    const isLogged = revoked.has(flow) ? capture.deleted(flow) : capture.reportGone(flow);
+    if (isLogged) this.counts.deleted += 1;
+    else this.isUnfinished ||= capture.destroys.isDelayed(this.key.set(flow));
   }
 }

@@ -78,7 +78,7 @@ export class Promotion {
     const { applier, capture, tenure, hasGap, isMaster } = this.#context;
     if (applier.mode === 'standby') tenure.end();
     else if (applier.mode === 'addOnly') this.#advance(applier.kernelIndex);
-    else if (applier.mode === 'active' && !hasGap() && !capture.destroys.areSuspended) {
+    else if (applier.mode === 'active' && !hasGap() && !capture.destroys.lostAddresses.hasVip) {
       // A split brain is over, and the resync has settled its differences. So a tenure without a rival begins.
       if (tenure.isOwnEpoch && !tenure.isUnrivaled && isMaster()) tenure.end();
       // Or one of several VIPs has gone, and the traffic has stayed.

@@ -169,15 +169,15 @@ export class Reconciler {
       // A row that is being written would look like a difference.
       await applier.drained();
       await scan.run(observer);
-      const { counts, isUnfinished, isUnclean } = scan;
       const durationMs = clock.nowMs() - startMs;
+      await scan.finishRepairs();
+      const { counts, isUnfinished, isUnclean } = scan;
       const result = { reason, truth, ...counts, isUnfinished, isUnclean, durationMs };
       if (truth === 'none') return { ...result, found: (scan as Inspection).found };
       this.last = result;
       this.hasCopiesLeft = scan.hasCopiesLeft;
       reportResync(this.#context, result);
       // A flow that is created again has lost its expectations.
-      if (truth === 'table') await applier.drained();
       await this.#context.expectations.run(truth);
       await applier.drained();
       if (truth === 'kernel' && !isOver() && scan.extras + scan.nearRows === 0)

@@ -100,6 +100,9 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     this.#compareDigests();
   }
 
+  /** Call it after `run`. Then `counts` are final. */
+  async finishRepairs(): Promise<void> {}
+
   /** It has found flows that no event or commit has shown, so there may be more. */
   get hasSurprises(): boolean {
     return false;

@@ -1,5 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { entryDifference } from '../../flows/flow-difference.ts';
+import { KeyQueue } from '../../flows/key-queue.ts';
 import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isClosedTcp, isReplied } from '../../flows/tcp-tracking.ts';
 import type { Decision } from '../../path/decision.ts';
@@ -42,6 +43,9 @@ export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
     hasRaced: false,
   };
   readonly #deletesMax = this.context.options.reconciler.deletesMax;
+  /** The rows that the kernel lacked, until they are counted. The table's size limits it. */
+  readonly #missing = new KeyQueue(Infinity);
+  #hasMissing = false;
   #deletes = 0;
   #reports = 0;
 
@@ -92,12 +96,24 @@ export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
   }
 
   override get hasSurprises(): boolean {
-    return this.counts.created + this.counts.deleted > 0;
+    return this.#hasMissing || this.counts.deleted > 0;
+  }
+
+  /** The kernel may refuse a row, as when it is full. */
+  override async finishRepairs(): Promise<void> {
+    const { applier, table, slice } = this.context;
+    await applier.drained();
+    while (this.#missing.shift(this.key)) {
+      const slot = table.findProbe(this.key);
+      if (slot >= 0 && table.localFlags(slot) & SlotFlag.inKernel) this.counts.created += 1;
+      if (this.#missing.count % 1_024 === 0 && slice.isOver) await slice.next();
+    }
   }
 
   protected onMissing(slot: number, hasEvent: boolean): void {
     if (hasEvent || (isClosedTcp(this.row) && !outlives(this.row))) return;
-    this.counts.created += 1;
+    this.#hasMissing = true;
+    this.#missing.push(this.key.set(this.row));
     changeFlags(this.context.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
     this.context.applier.enqueue(slot);
   }
