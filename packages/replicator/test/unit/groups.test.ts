@@ -215,7 +215,7 @@ describe('A6 groups have selectors', () => {
     expect(cluster.leader).toBe('fw3');
   });
 
-  it('a lost address stops the deletes of its own group (K6), one of the node itself those of all', async () => {
+  it('a lost VIP delays the deletes of its own group (K6), and of no other', async () => {
     const cluster = await twoGroups();
     const [fw1] = cluster.nodes as [FakeNode, FakeNode, FakeNode];
     fw1.setRole('red', 'MASTER');
@@ -228,7 +228,7 @@ describe('A6 groups have selectors', () => {
     fw1.kernel.cutShort(blueFlow(1));
     await cluster.clock.advance(2_000);
     expect(fw1.table.size).toBe(1);
-    fw1.setAddresses(['192.168.1.100']);
+    fw1.setAddresses(own);
     fw1.kernel.cutShort(blueFlow(2));
     await cluster.clock.advance(2_000);
     expect(fw1.table.size).toBe(1);

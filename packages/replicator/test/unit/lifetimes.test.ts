@@ -277,10 +277,12 @@ describe('K14 flowtables', () => {
   it('K6 losing an address does not end a flow that is in a flowtable', async () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
+    const fixed = fw1.addresses;
+    fw1.setAddresses([...fixed, '192.168.1.100']);
     fw1.kernel.born(offloaded());
     await cluster.clock.advance(100);
     fw1.kernel.cutShort(offloaded());
-    fw1.setAddresses(fw1.addresses.slice(0, 1));
+    fw1.setAddresses(fixed);
     await cluster.clock.advance(5_000);
     expect(cluster.node('fw2').table.size).toBe(1);
   });

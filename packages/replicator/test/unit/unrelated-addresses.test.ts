@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { pause } from '../../src/tasks.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
@@ -34,7 +35,8 @@ it('K6 a delete while the daemon is down reaches the standby, although other add
   const { clock, fw1, fw2, flap } = await site();
   fw1.kill();
   // A large table takes its time.
-  fw1.kernel.duringDump = () => new Promise((resolve) => void clock.setTimer(300, resolve));
+  const dump = fw1.kernel.dump.bind(fw1.kernel);
+  fw1.kernel.dump = (...parameters) => pause(clock, 1_500).then(() => dump(...parameters));
   fw1.kernel.vanished(direct);
   await fw1.start();
 
