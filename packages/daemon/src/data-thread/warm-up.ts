@@ -96,6 +96,7 @@ function startOf(real: ReplicatorOptions, at: number): ToPath[] {
     wasMaster: false,
     hasResumed: false,
     hasTenure: true,
+    hasLostTraffic: false,
     isOnlyForwarder: at === 0,
     resyncedLosses: 1,
     isTableFull: false,

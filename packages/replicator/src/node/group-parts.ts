@@ -89,6 +89,7 @@ export interface RolePort extends Pick<TenureContext, 'vipStamps' | 'followsVips
   readonly dispatch: (input: Input) => void;
   readonly mayClean: () => boolean;
   readonly hasGap: () => boolean;
+  readonly hasLostTraffic: () => boolean;
   readonly isReady: () => boolean;
   /** Whether the node is neither MASTER nor active. */
   readonly isBackup: () => boolean;

@@ -34,6 +34,7 @@ import { Alarm, Tasks } from '../tasks.ts';
 import { ActiveDumps } from './active-dumps.ts';
 import { type FirewallContext, type GroupParts, makeGroupParts } from './group-parts.ts';
 import { RevokedExpiry } from './revoked-expiry.ts';
+import { RevokedHandOver } from './revoked-hand-over.ts';
 import { RoleRequests } from './role-requests.ts';
 
 /** A disk that hangs stops the track file's renewal too. The standbys have to step back before keepalived notices that. */
@@ -63,6 +64,7 @@ export class TrafficGroup {
   readonly #context: FirewallContext;
   readonly #heartbeat: Heartbeat;
   readonly #revokedExpiry: RevokedExpiry;
+  readonly #revokedHandOver: RevokedHandOver;
   readonly #dumps: ActiveDumps;
   readonly #trackFile: TrackFileWriter;
   readonly #log: RoleLog;
@@ -110,6 +112,7 @@ export class TrafficGroup {
       dispatch: (input) => this.dispatch(input),
       mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
       hasGap: () => this.gap !== 0,
+      hasLostTraffic: () => this.#hasLostTraffic,
       isReady: () => this.isReady,
       observeDump: (truth) => this.#dumps.observe(truth),
     });
@@ -117,6 +120,7 @@ export class TrafficGroup {
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
     this.#revokedExpiry = new RevokedExpiry(this.parts);
+    this.#revokedHandOver = new RevokedHandOver({ ...this.parts, questions: context.questions });
     this.reach = this.#makeReach();
     this.#effects = this.#makeEffects();
     this.beacons = new Beacons({ node: options.node, group: name }, context, () => this.#beacon());
@@ -160,6 +164,11 @@ export class TrafficGroup {
     return this.#policy.movesVips && isVisible && !this.vipStamps?.length;
   }
 
+  get #hasLostTraffic(): boolean {
+    const { lostAddresses } = this.parts.capture.destroys;
+    return lostAddresses.hasVip && this.#followsVips && !this.vipStamps?.length;
+  }
+
   get #followsVips(): boolean {
     const isRouted = this.#roleOptions.isAsymmetric || this.#context.steering() !== null;
     return this.#policy.movesVips && !isRouted && !this.parts.forwarders.isShared;
@@ -191,6 +200,7 @@ export class TrafficGroup {
       hasResumed: tenure.isResumed && tenure.isUnrivaled && isAuthoritative,
       hasTenure: tenure.isUnrivaled && isOnlyForwarder,
       isOnlyForwarder,
+      hasLostTraffic: this.#hasLostTraffic,
       resyncedLosses: reconciler.resyncedLosses,
       isTableFull: capture.isFull,
     };
@@ -446,6 +456,7 @@ export class TrafficGroup {
     this.#publishedActive = this.#activeNode;
     this.parts.promotion.check();
     this.#revokedExpiry.check();
+    this.#revokedHandOver.check();
     this.parts.schedule.check(this.activity.state === 'MASTER');
   }
 

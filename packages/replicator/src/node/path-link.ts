@@ -3,7 +3,7 @@ import type { BatchCommand } from '../log/command.ts';
 import { closedListLevel } from '../log/feature-level.ts';
 import type { ReplicatorOptions } from '../options.ts';
 import type { PathSettings } from '../path/channel.ts';
-import { unlistedNumber } from '../path/generation-clock.ts';
+import { memberNumberOf } from '../path/generation-clock.ts';
 import type { PathNews } from '../path/path-client.ts';
 import { OlderMembers } from '../table/relay/older-members.ts';
 import type { EventDispatch } from './event-dispatch.ts';
@@ -99,7 +99,6 @@ export class PathLink {
     const { members, quorum } = consensus.status();
     const firewalls = state.members().filter((it) => !isWitness(it));
     const others = firewalls.filter(({ id }) => id !== node);
-    const isListed = others.length < firewalls.length;
     const connected = others.filter(
       ({ id }) => consensus.isGuest || members.some((it) => it.id === id && it.connected),
     );
@@ -113,7 +112,7 @@ export class PathLink {
     );
     const reachesAll = standbys.every((id) => peers.includes(id) && this.#reached.has(id));
     return {
-      number: isListed ? firewalls.filter(({ id }) => id < node).length : unlistedNumber,
+      number: memberNumberOf(node, firewalls),
       firewalls: firewalls.length,
       isSteered: this.#context.steering() !== null && !this.#options.replication?.asymmetric,
       peers,

@@ -24,6 +24,8 @@ export interface GroupSettings {
   readonly hasTenure?: boolean;
   /** It is MASTER, and no standby forwards the group's packets. */
   readonly isOnlyForwarder?: boolean;
+  /** It is still the active node, but the VIPs have left, and the packets with them. */
+  readonly hasLostTraffic?: boolean;
   /** How many losses of events a resync has made up for. */
   readonly resyncedLosses?: number;
   readonly isTableFull: boolean;
@@ -75,8 +77,8 @@ export interface Commit {
   readonly closed?: Uint8Array | undefined;
 }
 
-/** A flow's key as text, and whether it is revoked from now on. */
-export type KeyChange = readonly [key: string, isRevoked: boolean];
+/** A flow's key as text, whether it is revoked from now on, and the applied index at the delete. Release 0.5.0 has stored no index. */
+export type KeyChange = readonly [key: string, isRevoked: boolean, index?: number];
 
 export type ToPath =
   | (PathRequest & { readonly id: number })

@@ -2,10 +2,21 @@ import type { Clock } from '../ports.ts';
 
 const membersMax = 64;
 /** Of a node whose log does not list it yet. With a member's number, it would take that member's connections for its own. */
-export const unlistedNumber = membersMax - 1;
+const unlistedNumber = membersMax - 1;
 const unitsPerMs = 16 * membersMax;
 /** The year 2109. Generations stay safe integers, whatever a wall clock shows. */
 const startMsMax = 2 ** 52 / unitsPerMs;
+
+/** Whether the member with this number has given out the generation. */
+export function isOfMember(generation: number, memberNumber: number): boolean {
+  return generation % membersMax === memberNumber % membersMax;
+}
+
+/** A firewall's place among the firewalls of the cluster. */
+export function memberNumberOf(node: string, firewalls: readonly { id: string }[]): number {
+  const isListed = firewalls.some(({ id }) => id === node);
+  return isListed ? firewalls.filter(({ id }) => id < node).length : unlistedNumber;
+}
 
 /**
  * Gives out generations and revisions: a time, with the member's number in the low bits. The time jumps forward to each one that is
@@ -43,7 +54,7 @@ export class GenerationClock {
   }
 
   isOwn(generation: number): boolean {
-    return generation % membersMax === this.memberNumber % membersMax;
+    return isOfMember(generation, this.memberNumber);
   }
 
   observe(time: number): void {

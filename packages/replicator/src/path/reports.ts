@@ -100,11 +100,14 @@ export class Reports {
     records.remove(record);
   }
 
-  /** The log has a later connection. The record stays until the row is written, because a resync may have dumped its entry already. */
-  #onObsolete(record: Pending): void {
+  /** The connection has ended, or the log has a later one. The record stays until the row is written, because a resync may have dumped its entry already. */
+  #onObsolete(record: Pending, index: number): void {
     const { records, feed, nowMs } = this.#context;
     if (record.entry !== 'present' || record.phase > TcpState.established) this.drop(record);
     else {
+      // No commit will delete this copy, and a failover would bring the connection back.
+      if (!record.isLocal && index <= this.#context.index)
+        feed.add(PathEvent.ended, records.read(record), record.generation);
       feed.add(PathEvent.dropped, records.read(record));
       [record.entry, record.isCovered, record.dueMs] = ['missing', true, nowMs + refusedMs];
     }
@@ -152,18 +155,20 @@ export class Reports {
         if (answer === null || this.#context.role(group).epoch !== epoch) return;
         for (const [position, record] of page.entries()) {
           const isAsSent = !record.isRemoved && !record.isCovered && record.changedAtMs < nowMs;
-          if (isAsSent) this.#onVerdict(record, answer.body[position] ?? Verdict.later, epoch);
+          if (!isAsSent) continue;
+          this.#onVerdict(record, answer.body[position] ?? Verdict.later, epoch, answer.index);
         }
       });
     }
   }
 
-  #onVerdict(record: Pending, verdict: number, epoch: number): void {
+  /** @param index the last log entry that the active node had merged */
+  #onVerdict(record: Pending, verdict: number, epoch: number, index: number): void {
     const { nowMs } = this.#context;
     if (verdict === Verdict.taken) record.reportedIn = epoch;
     // No row could replace the entry now, and a resync would later report it as the tuple's next connection.
     else if (this.#context.role(record.group).mode === 'blocked') return;
-    else if (verdict === Verdict.obsolete) this.#onObsolete(record);
+    else if (verdict === Verdict.obsolete) this.#onObsolete(record, index);
     else if (verdict >= Verdict.originalInUse && nowMs - record.changedAtMs >= conflictMs) {
       this.drop(record, record.entry === 'present' ? verdict * (record.isLocal ? 1 : -1) : 0);
     }

@@ -5,6 +5,7 @@ import type { PathContext } from './context.ts';
 import type { Decision } from './decision.ts';
 import { Note } from './new-entries.ts';
 import { Verdict } from './peer-message.ts';
+import type { Pending } from './pending-records.ts';
 import { Reason, type Role } from './plan-facts.ts';
 import { secondsOf } from './plan-record.ts';
 import type { Write } from './write.ts';
@@ -46,7 +47,8 @@ export function finishRecord(context: PathContext, write: Write, role: Role): vo
     if (!hasRaced) newEntries.delete(record.hash);
     if (!record.isLogged && mode !== 'active') feed.counts.earlyCopies += 1;
   }
-  if (mode === 'active' && !record.isCovered && record.reportedIn !== epoch) {
+  const isDue = mode === 'active' && !record.isCovered && record.reportedIn !== epoch;
+  if (isDue && !isLeftToNextEpoch(context, record)) {
     const flow = records.read(record, write.flow);
     flow.timeoutSeconds = secondsOf(write, role);
     const opens = !record.isLogged && record.openedIn !== epoch;
@@ -56,6 +58,16 @@ export function finishRecord(context: PathContext, write: Write, role: Role): vo
     feed.add(PathEvent.ahead, records.read(record));
     feed.expedite();
   }
+}
+
+/**
+ * The next MASTER has opened the connection, and logs it in its own epoch. A row from this epoch would look to that firewall like one
+ * that its kernel has yet to get, and would bring the connection back after its end.
+ */
+function isLeftToNextEpoch(context: PathContext, record: Pending): boolean {
+  const { hasLostTraffic, epoch } = context.role(record.group);
+  const isNew = !record.isLogged && record.openedIn !== epoch;
+  return hasLostTraffic === true && isNew && !record.isLocal;
 }
 
 /** Notes what a row's write, or an order, has done to the record of its key and to the counters. */

@@ -41,6 +41,8 @@ export interface TableContext extends NodeContext {
   readonly isReady: () => boolean;
   /** Whether the active node's kernel may have flows that capture has missed. */
   readonly hasGap: () => boolean;
+  /** As in `GroupSettings`. */
+  readonly hasLostTraffic: () => boolean;
   /** Whether packets pass this standby. */
   readonly isForwarding: () => boolean;
   /** Whether the traffic has surely left this standby, so that entries without a row may go. */

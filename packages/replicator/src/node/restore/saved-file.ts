@@ -83,7 +83,7 @@ export class SavedFile {
       const pages = await store.readPages();
       if (pages.length === 0 && saved?.isWhole) throw new Error('it is missing or empty');
       const state = readPages(pages, withFlows);
-      for (const [key, group] of state.revoked) revoked.get(group)?.load(key);
+      for (const [key, [group, index]] of state.revoked) revoked.get(group)?.load(key, index);
       if (saved?.isWhole === false) return null;
       if (pages.length === 0) this.#content = 'nothing';
       this.#state = state.hasDump && saved?.kernel !== kernel ? 'foreign' : 'usable';
@@ -173,10 +173,7 @@ export class SavedFile {
 
   #allKeys(): SavedPage[] {
     return [...this.#dependencies.revoked].flatMap(([group, revoked]) =>
-      keyPages(
-        group,
-        Array.from(revoked.keys(), (key) => [key, true]),
-      ),
+      keyPages(group, revoked.all()),
     );
   }
 

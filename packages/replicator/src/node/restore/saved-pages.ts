@@ -26,9 +26,10 @@ export interface SavedState {
   /** The file has a dump, also if its flows were not read. */
   readonly hasDump: boolean;
   readonly tenures: TenureRecords;
-  /** The group of each revoked key. */
-  readonly revoked: ReadonlyMap<string, string>;
+  readonly revoked: ReadonlyMap<string, RevokedKey>;
 }
+
+type RevokedKey = readonly [group: string, index: number];
 
 export function tenuresPage(tenures: TenureRecords): SavedPage {
   return pack(PageKind.tenures, Buffer.from(JSON.stringify(tenures)));
@@ -53,7 +54,7 @@ export function keyPages(group: string, changes: readonly KeyChange[]): SavedPag
  */
 export function readPages(pages: readonly Uint8Array[], withFlows: boolean): SavedState {
   const flows = new FlowTable({}, { nowMs: () => 0 });
-  const revoked = new Map<string, string>();
+  const revoked = new Map<string, RevokedKey>();
   const probe = new FlowKeyProbe();
   let tenures: TenureRecords = {};
   let hasDump = false;
@@ -75,15 +76,15 @@ export function readPages(pages: readonly Uint8Array[], withFlows: boolean): Sav
 function applyKeys(
   [group, changes]: readonly [string, readonly KeyChange[]],
   flows: FlowTable,
-  revoked: Map<string, string>,
+  revoked: Map<string, RevokedKey>,
 ): void {
   const deletes = new OperationWriter();
   const probe = new FlowKeyProbe();
   const flow = new FlowRecord();
-  for (const [key, isRevoked] of changes) {
+  for (const [key, isRevoked, index = 0] of changes) {
     revoked.delete(key);
     if (!isRevoked) continue;
-    revoked.set(key, group);
+    revoked.set(key, [group, index]);
     const { buffer, byteOffset } = Buffer.from(key, 'latin1');
     probe.read(new DataView(buffer), byteOffset).unpack(flow);
     deletes.delete(flow);

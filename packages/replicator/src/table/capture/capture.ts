@@ -68,6 +68,11 @@ export class Capture {
     return uncommitted === 0 || this.#context.clock.nowMs() - oldestUncommittedMs > atMs;
   }
 
+  /** Whether the flow has an operation that is not applied. */
+  isPending(flow: FlowFields): boolean {
+    return this.window.pendingKind(this.#probe.set(flow)) !== 0;
+  }
+
   /** Begins the sequence of an epoch that this node holds (rule A2). */
   start(epoch: number): void {
     this.stop();

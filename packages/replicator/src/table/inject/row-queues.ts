@@ -49,7 +49,7 @@ export class RowQueue extends KeyQueue {
       table.read(slot, row, nowMs);
       if (!domain.contains(row) || (mode() === 'addOnly' && masterSkips(row, reason, flags)))
         continue;
-      if (revoked.has(row)) continue;
+      if (mode() === 'standby' ? revoked.hasRow(slot) : revoked.has(row)) continue;
       page.add(row, reason + noteFactor * this.#notesOf(slot), table.generation(slot));
       sent.push(key);
     }

@@ -86,8 +86,10 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   }
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
-    const { capture } = this.context;
+    const { capture, hasLostTraffic, hasGap } = this.context;
     if (isOutdated || capture.window.pendingKind(this.key)) return false;
+    // It is the copy of a connection that the next MASTER logs itself, or this node hands it over as a standby.
+    if (hasLostTraffic() && !hasGap()) return false;
     if (!this.#isAdmitted(entry) || !capture.isDue(entry)) return false;
     if (isReplied(entry) && this.#found.length < foundMax)
       this.#found.push(new FlowKeyProbe().set(entry));

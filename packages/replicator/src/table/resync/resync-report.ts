@@ -14,6 +14,7 @@ const reasons: ReadonlyMap<string, string> = new Map([
   ['addresses', 'after an address change'],
   ['filter', 'after a filter change'],
   ['emptied', 'after the table was emptied'],
+  ['deletes', 'after the active node kept deleted flows'],
   ['survey', 'for doctor'],
 ]);
 
