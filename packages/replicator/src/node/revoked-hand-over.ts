@@ -22,7 +22,8 @@ const readyMs = 10_000;
 const recordsMs = 2_000;
 const commitMs = 3_000;
 const retryMs = 1_000;
-const triesMax = 10;
+/** The active node refuses until its first resync has ended. */
+const triesMax = 60;
 const pageRows = 250;
 const sliceMs = 2;
 
@@ -129,7 +130,7 @@ export class RevokedHandOver {
 
   /** On the active node. A row that has changed since the request may be of the tuple's next connection. @returns whether none is left */
   async #delete([index, rows]: Request): Promise<boolean> {
-    const { table, kernel, capture, domain, revoked, hasGap } = this.#context;
+    const { table, kernel, capture, domain, revoked, logger, hasGap } = this.#context;
     if (!capture.running || hasGap()) return false;
     if (!(await commitCaptured(this.#context, commitMs)) || !capture.running) return false;
     const flows = unpackFlows(rows).filter((it) => table.find(it) >= 0);
@@ -142,6 +143,11 @@ export class RevokedHandOver {
       capture.deleted(flow);
       if (domain.contains(flow)) revoked.add(flow);
     }
+    if (deleted.length > 0)
+      logger.info(
+        { flows: deleted.length },
+        'Deleted flows that another firewall had deleted without a quorum',
+      );
     return (await commitCaptured(this.#context, commitMs)) && deleted.length === flows.length;
   }
 }

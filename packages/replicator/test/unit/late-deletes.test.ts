@@ -88,6 +88,16 @@ describe('K20 a delete without a quorum, when another node is active at its retu
     },
   );
 
+  it("is repeated if the active node's kernel refuses it", async () => {
+    const { clock, fw2, holders, rejoin } = await deleteAlone();
+    fw2.kernel.refuses = (verb) => (verb === 'delete' ? 22 : 0);
+    await rejoin();
+    expect(holders()).toEqual(['fw2', 'fw3']);
+    fw2.kernel.refuses = () => 0;
+    await clock.advance(2_000);
+    expect(holders()).toEqual([]);
+  });
+
   it('is given up with a warning if the active node does not know the request', async () => {
     const { fw1, fw2, holders, rejoin } = await deleteAlone();
     fw2.replicator.first.parts.questions.serve('revoked default', async () => undefined);
