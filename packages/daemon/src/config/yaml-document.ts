@@ -33,8 +33,7 @@ export interface YamlDocument {
 /** @throws {ConfigError} If the text is not YAML, or exceeds a limit. */
 export function readYaml(written: string): YamlDocument {
   const text = withPlainSpaces(written);
-  checkValueCount(text);
-  checkDepth(text);
+  checkLimits(text);
   const reader = new YamlReader(text);
   return { value: reader.read(), locate: (path) => reader.locate(path) };
 }
@@ -44,21 +43,16 @@ export function withPlainSpaces(text: string): string {
   return text.replace(/^[ \u00a0-]*(\w+:\u00a0+)?/gm, (it) => it.replaceAll('\u00a0', ' '));
 }
 
-/** Counts keys, list entries and brackets, in a small part of the time and memory that reading them takes. */
-function checkValueCount(text: string): void {
-  let count = 0;
-  for (const lexeme of new Lexer().lex(text)) {
-    if (lexeme.length === 1 && ',-:?[{'.includes(lexeme)) count += 1;
-    if (count > valuesMax) throw fileFault('has too many values', `at most ${valuesMax}`);
-  }
-}
-
-/** The library builds a document recursively, and a stack overflow in it can abort the process. */
-function checkDepth(text: string): void {
+/** Comes before the library builds the document. It does that recursively, and a stack overflow in it can abort the process. */
+function checkLimits(text: string): void {
   const lines = new LineCounter();
   lines.addNewLine(0);
   const parser = new Parser(lines.addNewLine);
+  let values = 0;
   for (const lexeme of new Lexer().lex(text)) {
+    const marksValue = lexeme.length === 1 && ',-:?[{'.includes(lexeme);
+    if (marksValue) values += 1;
+    if (values > valuesMax) throw fileFault('has too many values', `at most ${valuesMax}`);
     // The parser advances only while its output is read.
     Array.from(parser.next(lexeme));
     if (parser.stack.length <= depthMax) continue;
