@@ -137,7 +137,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a standby that is behind ranks below a silent MASTER',
     patches: [patch('role/rank.ts', 'wasFresh && isNext(turn)', 'true')],
     found: /rank/,
-    seed: 101,
+    seed: 444,
   },
   {
     guard: "the MASTER's liveness script fails last",
