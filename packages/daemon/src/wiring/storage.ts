@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { type Checkpoint, FlowTable } from '@raftwall/flow-table';
 import { Checkpointer, ClusterState } from '@raftwall/replicator';
 import { checkpointerOptions } from '../part-options.ts';
+import { keepBallast, releaseBallastIfFull } from '../storage/ballast.ts';
 import { openCheckpoint } from '../storage/checkpoint-opening.ts';
 import type { Member, Wiring } from './wiring.ts';
 
@@ -16,13 +17,16 @@ export interface Storage {
 /** @param onOpened runs before the table is loaded */
 export async function openStorage(wiring: Wiring, onOpened: () => Promise<void>): Promise<Storage> {
   const table = new FlowTable({}, { nowMs: () => wiring.clock.nowMs() });
-  const directory = join(wiring.config().node.dataDir, 'table');
+  const { dataDir } = wiring.config().node;
+  const directory = join(dataDir, 'table');
+  await releaseBallastIfFull(dataDir);
   const { store, position } = await openCheckpoint(directory, table, {
     logger: wiring.logger,
     metrics: wiring.metrics.checkpoint,
     onOpened,
   });
   wiring.stops.push(() => store.close());
+  await keepBallast(dataDir);
   const applied = { index: position?.appliedIndex ?? 0, term: position?.appliedTerm ?? 0 };
   const state =
     position === null || applied.index === 0

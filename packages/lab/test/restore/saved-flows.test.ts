@@ -70,8 +70,11 @@ it('K21 a full disk is reported, and the last save and later deletes outlast a p
       const codes = async (): Promise<string[]> =>
         (await fw1.raftwall.status()).health.problems.map(({ code }) => code);
       const filler = join(fw1.dataDirectory, 'filler');
-      runQuietly('fallocate', ['--length', '2G', filler]);
-      runQuietly('dd', ['if=/dev/zero', `of=${filler}`, 'oflag=append,sync', 'conv=notrunc']);
+      const fillDisk = (): void => {
+        runQuietly('fallocate', ['--length', '2G', filler]);
+        runQuietly('dd', ['if=/dev/zero', `of=${filler}`, 'oflag=append,sync', 'conv=notrunc']);
+      };
+      fillDisk();
       await cluster.openSessions({ sessions: 10, echoPort: 7_102 });
       await expect.poll(codes, { timeout: 10_000 }).toContain('flows-not-saved');
       const doctor = await fw1.raftwall.command(['doctor']).catch((it) => it.stdout);
@@ -84,6 +87,7 @@ it('K21 a full disk is reported, and the last save and later deletes outlast a p
       await expectDeleted();
       await others.assertSurvival();
 
+      fillDisk();
       await expect.poll(codes).toContain('flows-not-saved');
       rmSync(filler);
       await expect.poll(codes).not.toContain('flows-not-saved');
