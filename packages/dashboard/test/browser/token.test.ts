@@ -70,6 +70,17 @@ it('"Forget token" needs no answer, and a late answer shows nothing', {
   await expectSignedOut(watched);
 });
 
+it('a revocation reaches a hidden tab', { tags: ['long'] }, async () => {
+  const watched = await open({ token: 'secret' });
+  await expect.poll(() => server.node.listeners.size).toBe(1);
+  await watched.page.evaluate(() => {
+    Object.defineProperty(document, 'hidden', { value: true });
+  });
+  await watched.page.waitForTimeout(1_500);
+  await server.requireToken('another');
+  await expectSignedOut(watched);
+});
+
 it('a token in curly quotes is not valid', async () => {
   const watched = await open({ token: 'secret' });
   const { page } = watched;

@@ -91,11 +91,15 @@ it('beside a MASTER of 0.4.0, search and explain work, and no card is red', asyn
     async (cluster) => {
       const [older, newer] = cluster.firewalls;
       await cluster.openSessions({ sessions: 5 });
-      await withPage(newer, async ({ page }) => {
+      await withPage(newer, async ({ page, faults }) => {
         await shows(page, '[data-firewall=fw1]', /carries the traffic.*release 0\.4\.0/);
         await shows(page, '#survival', '100 % would survive');
         expect(await page.locator('.cards :is(.bad, .warning)').count()).toBe(0);
         expect(await searchAndExplain(page, older)).toContain('yesIn kernelfw1 and fw2');
+        await page.locator('#filter').fill(plan.hostA);
+        await shows(page, '#unreplicated-note', 'fw1 runs an older release');
+        // The browser logs each of these refusals.
+        expect([...new Set(faults.splice(0))]).toEqual([expect.stringContaining('status of 501')]);
       });
     },
     async (cluster) => cluster.firewall('fw1').raftwall.install(await olderTree(commit)),
