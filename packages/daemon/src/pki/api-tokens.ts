@@ -116,7 +116,7 @@ export class ApiTokens {
   async #addNew(record: TokenRecord, hasQuorum: boolean): Promise<TokenRecord> {
     const { store } = this.#parts;
     const { name } = record;
-    if ((await this.#hasAnotherMember(name)) || this.has(name)) throw new TokenExistsError(name);
+    if ((await this.#isUsedElsewhere(name)) || this.has(name)) throw new TokenExistsError(name);
     if (hasQuorum) {
       if (await this.#commitAtLeader(record)) return record;
       throw new TokenExistsError(name);
@@ -128,7 +128,7 @@ export class ApiTokens {
   }
 
   /** The log lacks the tokens that an operator has written into a member's file. */
-  async #hasAnotherMember(name: string): Promise<boolean> {
+  async #isUsedElsewhere(name: string): Promise<boolean> {
     const { node, members } = this.#context.node.status();
     const others = members.filter(({ id, reachable }) => id !== node && reachable);
     const answers = await Promise.allSettled(
