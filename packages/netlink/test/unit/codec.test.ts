@@ -6,6 +6,7 @@ import { ConntrackCursor } from '../../src/conntrack/conntrack-cursor.ts';
 import { ConntrackEntry } from '../../src/conntrack/conntrack-entry.ts';
 import { Cta } from '../../src/conntrack/ctnetlink-protocol.ts';
 import { inverseL4, l4Shape } from '../../src/conntrack/l4-word.ts';
+import { Nat, natOf } from '../../src/conntrack/nat-mapping.ts';
 import { Protocol } from '../../src/constants.ts';
 import { SingleDatagram } from '../../src/socket/datagram-source.ts';
 import { plain } from '../support/entries.ts';
@@ -139,7 +140,7 @@ function shown(entry: ConntrackEntry, attributes: number): Record<string, unknow
 }
 
 describe('encoding and decoding', () => {
-  it('a new entry comes back with every attribute, and the plain inverse as reply tuple', () => {
+  it('a new entry comes back with every attribute, and without SNAT the plain inverse as reply tuple', () => {
     void fc.assert(
       fc.property(entries, (entry) => {
         const batch = new CommandBatch({ tcpWindowTracking: 'strict' });
@@ -154,6 +155,7 @@ describe('encoding and decoding', () => {
         const fixed = entry.protocol === Protocol.gre ? 0x400 : 0;
         expect(found!.status).toBe((entry.status & 0x406) | 0x8 | fixed);
         expect(found!.replySource).toEqual(entry.originalDestination);
+        if (natOf(entry) & Nat.source) return;
         expect(found!.replyDestination).toEqual(entry.originalSource);
         expect(found!.replyL4).toBe(inverseL4(entry.protocol, entry.originalL4));
       }),
@@ -285,12 +287,23 @@ describe('the NAT trap', () => {
     });
     expect(sent.get(Cta.natSource)).toEqual(exact([192, 0, 2, 1], 0xd6d8));
     expect(sent.get(Cta.natDestination)).toEqual(exact([172, 16, 0, 9], 0x1f90));
-    expect(sent.get(Cta.tupleReply)).toEqual(
-      translated(Protocol.tcp, (entry) => {
-        entry.originalL4 = 0x10000050;
-        entry.replyL4 = 0x00501000;
-      }).get(Cta.tupleReply),
-    );
+  });
+
+  it('shows a source that no entry has in the reply tuple of a flow with SNAT, and leaves out its DNAT', () => {
+    const entry = new ConntrackEntry();
+    Object.assign(entry, { protocol: Protocol.tcp, attributes: A.reply });
+    entry.originalSource.set([10, 0, 0, 1]);
+    entry.originalDestination.set([10, 0, 0, 2]);
+    entry.originalL4 = 0x10000050;
+    entry.replySource.set([172, 16, 0, 9]);
+    entry.replyDestination.set([192, 0, 2, 1]);
+    entry.replyL4 = 0x1f90d6d8;
+    const batch = new CommandBatch();
+    batch.create(entry);
+    const { replySource, replyDestination, replyL4 } = decode(batch)[0]!;
+    expect(replySource).toEqual(entry.originalDestination);
+    expect([...replyDestination.subarray(0, 4)]).toEqual([255, 255, 255, 255]);
+    expect(replyL4).toBe(0x0050d6d8);
   });
 
   it('sends the mapped id of an echo request as the port of its range', () => {
