@@ -26,8 +26,7 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
   const { reason, record } = wanted;
   // A commit removes the record of its own connection. So a record or a handshake is of the tuple's next one.
   if (wanted.isRecent || (record && record.entry !== 'missing')) return stays;
-  if (role.mode === 'addOnly' && reason === Reason.revoked)
-    return planOnMaster(wanted, found, role);
+  if (role.mode === 'addOnly' && reason === Reason.revoked) return planOnMaster(wanted, found);
   if (role.mode !== 'standby') return stays;
   // A packet that only renews a timeout causes no event, so complete events prove nothing about an expiry.
   const mayBeUsed = role.forwards || (role.wasMaster && reason !== Reason.closed);
@@ -48,9 +47,9 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
   return livesOn(wanted, entry, role) ? { ...report, verdict: Verdict.obsolete } : goes;
 }
 
-/** An operator has deleted the connection on the former MASTER. Its copy goes here too, if that is surely not the tuple's next connection. */
-function planOnMaster({ flow, isNew }: Wanted, found: Found | null, role: Role): Decision {
-  if (role.events !== 'complete' || isNew) return stays;
+/** An operator has deleted the connection on the former MASTER. Its copy goes here too, unless the entry shows that it is the tuple's next connection. */
+function planOnMaster({ flow, isNew }: Wanted, found: Found | null): Decision {
+  if (isNew) return stays;
   if (found === null) return lookUp;
   const entry = found.same;
   return entry !== null && sameReply(entry, flow) && !checksWindows(entry) ? goes : stays;

@@ -162,3 +162,46 @@ it('K19 a connection that opens on a new MASTER while the former one is still ac
     expect(first.daemon.member.groups[0].role.name).toBe('active');
     await deleteUncommitted(site, next);
   }));
+
+it('K20 a delete that is committed only after a power cut reaches a MASTER whose daemon has restarted', () =>
+  onQuietSite(1, { firewalls: 2 }, async (site, invariants) => {
+    const { world, clients, firewalls } = site;
+    const [first] = site.owners(0);
+    const second = firewalls.find((it) => it !== first);
+    while (clients.all.length < 6) clients.openOne();
+    await world.sleep(3_000);
+    invariants.isSingleFault = false;
+    // The leader appends the delete to its own log, before it notices that it has no quorum.
+    second.killDaemon();
+    for (const it of clients.all.slice(3)) clients.delete(it, first);
+    await world.sleep(1_000);
+    first.losePower();
+    second.startDaemon();
+    await world.sleep(10_000);
+    await first.bootInOrder();
+    await world.sleep(10_000);
+    for (const machine of firewalls) expect(idsOn(machine, clients.all)).toEqual([1, 2, 3]);
+  }));
+
+it('K20 a restart does not repeat an old delete on a MASTER that has the next flow of the tuple', () =>
+  onQuietSite(1, { firewalls: 2 }, async (site, invariants) => {
+    const { world, clients, firewalls } = site;
+    const [first] = site.owners(0);
+    const second = firewalls.find((it) => it !== first);
+    while (clients.all.length < 6) clients.openOne();
+    await world.sleep(3_000);
+    const { checkpoint } = second.disk;
+    const deleted = clients.all.slice(3);
+    const flows = deleted.map((it) => second.conntrack.read(it.entryIn(second.conntrack)));
+    for (const it of deleted) clients.delete(it, first);
+    await world.sleep(5_000);
+    invariants.isSingleFault = false;
+    second.killDaemon();
+    first.losePower();
+    await world.sleep(10_000);
+    second.disk.checkpoint = checkpoint;
+    for (const it of flows) second.conntrack.insert(it);
+    second.startDaemon();
+    await world.sleep(5_000);
+    expect(idsOn(second, deleted)).toEqual([4, 5, 6]);
+  }));

@@ -240,12 +240,16 @@ const cases = {
       'delete',
       { ...forwards, ...lost, flow: udp(0), same: udp(60) },
     ],
-    'on a MASTER, which has a copy': ['delete', { ...master, same: copy(tcp()) }],
+    'on a MASTER, which has a copy': [
+      'delete',
+      { ...master, same: copy(tcp()) },
+      { ...master, ...lost, same: copy(tcp()) },
+    ],
     'on a MASTER, whose entry may be the next connection': [
       'nothing',
       { ...master, same: own(tcp()) },
       { ...master, same: copy(tcp({ natPort: 5_002 })) },
-      { ...master, ...lost, same: copy(tcp()) },
+      { ...master, ...lost, same: own(tcp()) },
     ],
   },
   extra: {

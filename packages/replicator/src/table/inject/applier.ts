@@ -97,11 +97,12 @@ export class Applier {
 
   get #changes(): number {
     const rows = this.#changed.count + this.#related.count;
-    return rows + this.#dueEnds.count + this.expectations.count;
+    return rows + (this.#dueEnds?.count ?? 0) + this.expectations.count;
   }
 
-  get #dueEnds(): EndQueue {
-    return this.#mode === 'standby' ? this.ends : this.#revokedEnds;
+  get #dueEnds(): EndQueue | null {
+    if (this.#mode === 'addOnly') return this.#revokedEnds;
+    return this.#mode === 'standby' ? this.ends : null;
   }
 
   /** The log index with which this kernel is in sync. */
@@ -124,7 +125,7 @@ export class Applier {
     this.#modeChanges += 1;
     this.expectations.clear();
     this.#retries.clear();
-    this.#revokedEnds.drop();
+    if (mode !== 'addOnly') this.#revokedEnds.drop();
     if (mode === 'active') this.ends.drop();
     if (mode === 'standby' || mode === 'addOnly') this.#run();
     else this.#dropRows();
@@ -170,8 +171,13 @@ export class Applier {
     if (this.#mode === 'active' || !this.writesKernel) return;
     const isQueued = this.ends.push(flow, reason, generation);
     if (this.#mode === 'standby') this.#onPushed(isQueued);
-    else if (this.#mode === 'addOnly' && reason === Reason.revoked)
-      this.#onPushed(this.#revokedEnds.push(flow, reason, generation));
+  }
+
+  /** An operator has deleted the flow on another firewall. Its copy goes even if this node is MASTER, or turns out to be at its start. */
+  revoke(flow: FlowFields, generation: number): void {
+    if (this.#mode === 'active' || this.#mode === 'standby' || !this.writesKernel) return;
+    const isQueued = this.#revokedEnds.push(flow, Reason.revoked, generation);
+    if (this.#mode === 'addOnly') this.#onPushed(isQueued);
   }
 
   expectationChanged(expectation: ExpectationFields, change: 'expected' | 'gone'): void {
@@ -269,11 +275,12 @@ export class Applier {
   /** Takes only the changes that wait now. */
   async #sendChanges(): Promise<void> {
     const [index, sendExpectations] = [this.#appliedIndex, this.expectations.take()];
+    const ends = this.#dueEnds;
     const [changed, related] = [this.#changed.count, this.#related.count];
     this.#sentQueuedAtMs = this.#queuedAtMs;
     this.#queuedAtMs = Number.POSITIVE_INFINITY;
     try {
-      await this.#send(this.#dueEnds, this.#dueEnds.count);
+      if (ends !== null) await this.#send(ends, ends.count);
       if (changed > 0) await this.#send(this.#changed, changed);
       await sendExpectations();
       if (related > 0) await this.#send(this.#related, related);

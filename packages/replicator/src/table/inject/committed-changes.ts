@@ -3,10 +3,11 @@ import { changeFlags, SlotFlag } from '../../flows/local-flag.ts';
 import { isClosedTcp, isOpenTcp } from '../../flows/tcp-tracking.ts';
 import { isRenewedElsewhere } from '../../path/hold.ts';
 import { Reason } from '../../path/plan-facts.ts';
+import type { LocalDisk } from '../../ports.ts';
 import type { TableContext } from '../context.ts';
 import type { Applier } from './applier.ts';
 
-type Context = TableContext & { readonly applier: Applier };
+type Context = TableContext & { readonly applier: Applier; readonly disk?: LocalDisk };
 
 /** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s, and a commit follows within a second. */
 const expiredSecondsMax = 23;
@@ -52,7 +53,9 @@ export class CommittedChanges {
     const cause =
       isOpenTcp(row) || isClosedTcp(row) || hasTimeLeft ? Reason.closed : Reason.expired;
     const slot = table.find(row);
-    applier.end(row, isRevoked ? Reason.revoked : cause, slot < 0 ? 0 : table.generation(slot));
+    const generation = slot < 0 ? 0 : table.generation(slot);
+    applier.end(row, isRevoked ? Reason.revoked : cause, generation);
+    if (isRevoked && this.#isNewsToKernel) applier.revoke(row, generation);
     // It may have kept another row with its NAT port from the kernel.
     const rival = slot < 0 ? -1 : table.findRival(slot);
     if (rival >= 0 && applier.mode === 'standby') applier.enqueue(rival);
@@ -62,6 +65,13 @@ export class CommittedChanges {
     const { applier, tenure } = this.#context;
     const isOwn = applier.mode === 'addOnly' && tenure.isOwnEpoch;
     if (!isOwn && !this.#isHistory) applier.expectationChanged(expectation, change);
+  }
+
+  /** After its own batch, or one that an earlier run has applied, this kernel may have the next connections of the tuples. */
+  get #isNewsToKernel(): boolean {
+    const { state, group, options, disk, appliedIndex, replayedUntil } = this.#context;
+    const appliedBefore = disk?.stamp?.applied.index ?? replayedUntil();
+    return state.group(group).node !== options.node && appliedIndex() >= appliedBefore;
   }
 
   /** Rule K8: a kernel that is only added to would keep every flow that has ended since. */
