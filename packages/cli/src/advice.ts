@@ -32,7 +32,7 @@ export const ADVICE: Readonly<Record<ProblemCode, string>> = {
   incomplete: 'Repeat the command on each firewall that forwards, or use conntrack there.',
   'member-change-failed': 'Check raftwall members, and try again when the last change is complete.',
   'setup-refused': 'See operations/members.md and reference/manual-setup.md in the manual.',
-  'token-exists': 'Give the new token another name. To end the existing one, add --replace.',
+  'token-exists': 'Give the new token another name. To replace the existing one, add --replace.',
   'body-too-large': 'Send a smaller request.',
   'unsupported-media-type': OTHER_VERSION,
   'invalid-settings': 'Nothing was changed. raftwall config prints the running settings.',

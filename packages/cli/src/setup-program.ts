@@ -176,7 +176,10 @@ function addTokens(add: Add, choose: Choose): void {
     'create [name]',
     "create a token on all members, and print the dashboard's URL and the Prometheus job (default name: prometheus)",
   )
-    .option('--role <role>', 'reader, operator or admin', 'reader')
+    .option(
+      '--role <role>',
+      'reader, operator or admin (default: reader, or that of a replaced token)',
+    )
     .option('--replace', 'replace the token of that name, which then no longer works')
     .action((name: string | undefined, options: ApiTokenOptions, command: Command) =>
       choose(

@@ -114,11 +114,12 @@ class WiredNode implements RunningNode {
       metrics: wiring.metrics.log,
     });
     const master = await openMasterStore(this.#config.node.dataDir, wiring.logger);
-    const disk: LocalDisk = await openLocalDisk(this.#config.node.dataDir, {
-      log,
-      master,
-      applied: () => ({ index: stateMachine.appliedIndex, term: stateMachine.appliedTerm }),
+    const applied: LocalDisk['applied'] = () => ({
+      index: stateMachine.appliedIndex,
+      term: stateMachine.appliedTerm,
     });
+    const { dataDir } = this.#config.node;
+    const disk: LocalDisk = await openLocalDisk(dataDir, { log, master, applied }, wiring.logger);
     const later = {
       shared: () => this.#shared,
       comparison: () => this.#operator?.comparison ?? null,

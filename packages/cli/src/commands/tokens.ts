@@ -14,7 +14,7 @@ const createAgain =
   'If the token does not work there when that is fixed, run the command again with --replace.';
 
 export interface ApiTokenOptions {
-  readonly role: string;
+  readonly role?: string;
   readonly replace?: boolean;
 }
 
@@ -66,8 +66,11 @@ export function listApiTokens(): Run {
 }
 
 /** `api-token create`. */
-export function createApiToken(name: string, { role, replace = false }: ApiTokenOptions): Run {
+export function createApiToken(name: string, options: ApiTokenOptions): Run {
+  const { replace = false } = options;
   return async (context) => {
+    const existing = replace ? await context.client.listApiTokens() : [];
+    const role = options.role ?? existing.find((it) => it.name === name)?.role ?? 'reader';
     const created = await context.client.createApiToken(name, role, { replace });
     const { members, token, caFile } = created;
     const urls = members.flatMap(({ url }) => url ?? []);

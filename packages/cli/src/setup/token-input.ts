@@ -3,9 +3,9 @@ import { readLine, withoutEcho } from '../questions.ts';
 
 const linesMax = 10;
 
-/** A terminal or a chat may break the line, or add invisible characters. */
+/** A terminal or a chat may break the line, or add quotes and invisible characters. */
 export function cleanToken(pasted: string): string {
-  return pasted.replace(/[\s\p{Cf}]/gu, '');
+  return pasted.replace(/[\s\p{Cf}\p{Quotation_Mark}`]/gu, '');
 }
 
 /**

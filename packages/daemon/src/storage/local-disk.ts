@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { constants, existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LocalDisk, Stamp } from '@raftwall/replicator';
+import type { LocalDisk, Logger, Stamp } from '@raftwall/replicator';
 import { copyOf, stampName } from '../config/state-names.ts';
 import { thisHost } from '../health/host/host.ts';
 import { replaceFile } from '../setup/replace-file.ts';
@@ -22,9 +22,10 @@ export function hasStamp(dataDir: string): boolean {
 export async function openLocalDisk(
   dataDir: string,
   member: Pick<LocalDisk, 'log' | 'applied' | 'master'>,
+  logger: Pick<Logger, 'warn'>,
 ): Promise<LocalDisk> {
   const file = join(dataDir, stampName);
-  const stamp = readStamp(file) ?? readStamp(copyOf(file));
+  const stamp = readStampOrCopy(file, logger);
   let copied = { outline: '', atMs: 0 };
   const last = stamp?.saved ?? stamp?.synced;
   let isClockReliable = false;
@@ -49,6 +50,19 @@ export async function openLocalDisk(
       copied = now;
     },
   };
+}
+
+function readStampOrCopy(file: string, logger: Pick<Logger, 'warn'>): Stamp | null {
+  const own = readStamp(file);
+  if (own !== null) return own;
+  const copy = readStamp(copyOf(file));
+  if (copy !== null) logger.warn({}, `${file} is damaged or missing. Its copy is used`);
+  else if (existsSync(file))
+    logger.warn(
+      {},
+      `${file} and its copy are damaged. No flows are restored from this disk, and replicated sets may lack recent changes until there is a quorum`,
+    );
+  return copy;
 }
 
 function readStamp(file: string): Stamp | null {

@@ -5,19 +5,25 @@ import { expect, it, onTestFinished } from 'vitest';
 import { openLocalDisk } from '../../src/storage/local-disk.ts';
 import { hasClockRun } from '../../src/storage/wall-clock.ts';
 
+const warnings: string[] = [];
+const logger = { warn: (_, message) => warnings.push(message) };
+
 it('the stamp outlasts a restart, and counts as missing only if its copy is damaged too', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwall-stamp-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const [file, open] = [join(directory, 'last-sync'), () => openLocalDisk(directory, {})];
+  const [file, open] = [join(directory, 'last-sync'), () => openLocalDisk(directory, {}, logger)];
   const stamp = { applied: { index: 7, term: 2 }, synced: null };
   expect((await open()).stamp).toBeNull();
   await (await open()).write(stamp);
+  expect(warnings).toEqual([]);
   const good = readFileSync(file, 'utf8');
   for (const damaged of ['', good.slice(0, 80), good.replace('7', '8'), '\0'.repeat(4_096)]) {
     writeFileSync(file, damaged);
     expect((await open()).stamp).toEqual(stamp);
+    expect(warnings.pop()).toBe(`${file} is damaged or missing. Its copy is used`);
     writeFileSync(`${file}.copy`, damaged);
     expect((await open()).stamp).toBeNull();
+    expect(warnings.pop()).toMatch(/and its copy are damaged.*sets may lack/);
     await (await open()).write(stamp);
     expect((await open()).stamp).toEqual(stamp);
   }
@@ -26,11 +32,11 @@ it('the stamp outlasts a restart, and counts as missing only if its copy is dama
 it('the copy of the stamp follows a ban and a save at once, but not each batch of flows', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwall-stamp-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const disk = await openLocalDisk(directory, {});
+  const disk = await openLocalDisk(directory, {}, logger);
   const copiedIndex = async (index, fields = {}, isUrgent = false) => {
     await disk.write({ applied: { index, term: 1 }, synced: null, ...fields }, isUrgent);
     writeFileSync(join(directory, 'last-sync'), 'damaged');
-    return (await openLocalDisk(directory, {})).stamp.applied.index;
+    return (await openLocalDisk(directory, {}, logger)).stamp.applied.index;
   };
   const saved = { wallMs: 1, kernel: 'k', isWhole: true };
   expect(await copiedIndex(1)).toBe(1);

@@ -53,14 +53,14 @@ describe('a join token', () => {
     expect(on(1, 'token', 'create').stderr).toContain('raftwall join --id ID --address IP');
   });
 
-  it('is not echoed by the terminal, also if it is pasted in two parts', async () => {
+  it('is not echoed by the terminal, also if it is pasted in quotes and in two parts', async () => {
     const token = tokenOf(1);
     const join = [RAFTWALL, 'join', ...own(4)].join(' ');
     const { child, output } = converse(['script', '-qec', join, '/dev/null']);
     await expect.poll(output, wait).toContain('Join token: ');
-    child.stdin.write(`${token.slice(0, 40)}\r`);
+    child.stdin.write(`“${token.slice(0, 40)}\r`);
     await expect.poll(output, wait).toContain('Paste the rest');
-    child.stdin.write(`${token.slice(40)}\r`);
+    child.stdin.write(`${token.slice(40)}”\r`);
     await expect.poll(output, wait).toContain('Continue?');
     child.stdin.write('no\r');
     expect(await once(child, 'close')).toEqual([1, null]);
@@ -95,6 +95,14 @@ describe('an API token', () => {
     });
     expect([answer.status, JSON.parse(answer.text).code]).toEqual([409, 'token-exists']);
     expect([1, 2, 3].map((n) => readStatus(n, token))).toEqual([200, 200, 200]);
+  });
+
+  it('keeps its role when it is replaced, unless another one is given', () => {
+    const roleAfter = (...options: string[]) =>
+      JSON.parse(on(1, 'api-token', 'create', 'rotated', '--json', ...options).stdout).role;
+    expect(roleAfter('--role=operator')).toBe('operator');
+    expect(roleAfter('--replace')).toBe('operator');
+    expect(roleAfter('--replace', '--role=reader')).toBe('reader');
   });
 
   it('is created once if all members are asked at the same time, also after a revoke', async () => {
