@@ -64,6 +64,8 @@ export async function buildApp(given: AppDependencies): Promise<App> {
     bodyLimit: limits.bodyBytesMax,
     forceCloseConnections: 'idle',
     exposeHeadRoutes: false,
+    // fastify measures this timeout with the wall clock, so a step of NTP could fail the start.
+    pluginTimeout: 0,
     // Paths that cannot be decoded never reach a route, nor the handler of errors.
     frameworkErrors: (error, _request, reply) => {
       send(reply as FastifyReply, problemOf('bad-request', error.message));
