@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, it } from 'vitest';
 import { setSite } from '../support/set-site.ts';
@@ -111,12 +111,12 @@ describe('without a quorum', () => {
     const { a, b, settle, expectBoth } = await loneSite(test);
     await run(a, add(3));
     await second();
-    copyFileSync(a.changesFile, `${a.changesFile}.copy`);
+    const saved = readFileSync(a.changesFile);
     a.reconnect();
     a.catchUp();
     await expectBoth('123');
     a.crash();
-    copyFileSync(`${a.changesFile}.copy`, a.changesFile);
+    writeFileSync(a.changesFile, saved);
     await run(b, remove(3));
     await settle();
     await powerCycle(a);
