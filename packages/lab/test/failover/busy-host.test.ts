@@ -6,7 +6,7 @@ import { boot, cutPower, randomNat } from '../restore/blackout.ts';
 import { LineProcess } from '../support/line-process.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
-const [SOURCE_PORTS, SERVER_PORTS, PER_SECOND] = [16, 5_000, 8_000];
+const [SOURCE_PORTS, SERVER_PORTS, PER_SECOND] = [5, 16_000, 8_000];
 const FLOWS = SOURCE_PORTS * SERVER_PORTS;
 const site = {
   rules: { extra: [randomNat, '-A FORWARD -i eth1 -p udp -j ACCEPT'] },
