@@ -17,7 +17,7 @@ export {
   OPERATION_HEADER_BYTES,
   OperationKind,
 } from './codec/operation-codec.ts';
-export { OperationReader, validateOperations } from './codec/operation-reader.ts';
+export { OperationReader } from './codec/operation-reader.ts';
 export { OperationWriter } from './codec/operation-writer.ts';
 export { DigestHash } from './digest/digest-hash.ts';
 export { DIGEST_RANGES, type DigestSummary, FlowDigest } from './digest/flow-digest.ts';

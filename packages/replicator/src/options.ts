@@ -106,8 +106,6 @@ export interface CaptureOptions {
 export const copiedWindowMs = 100;
 /** The same while the standbys get those changes directly too. With the pause between two stamps, it stays below the 2 s of a restore. */
 export const rareWindowMs = 900;
-/** Early copies in one message of release 0.2.0. */
-export const copiesPerMessageMax = 250;
 
 export const captureDefaults: CaptureOptions = {
   admit: 'replied',
@@ -268,8 +266,6 @@ export const activityDefaults: ActivityOptions = {
 };
 
 export interface ReadinessOptions {
-  /** @deprecated A failed request for the commit index is repeated after `ActivityOptions.retryMs`. */
-  readonly askIntervalMs: number;
   /** Without contact to a quorum for so long a node is not ready any more (rule V2), and activates anew later (rule V5). */
   readonly quorumLostMs: number;
   /** A standby is not ready while a change of the table has been waiting for its kernel for so long (rule V2). */
@@ -281,7 +277,6 @@ export interface ReadinessOptions {
 }
 
 export const readinessDefaults: ReadinessOptions = {
-  askIntervalMs: 100,
   quorumLostMs: 3_000,
   lagMsMax: 3_000,
   deadlineMs: 15_000,

@@ -123,12 +123,6 @@ export interface KernelView extends KernelTable, Pick<Kernel, 'hurry' | 'caughtU
   order(reason: number, flows: readonly FlowFields[]): Promise<Int32Array>;
 }
 
-/** @deprecated Nothing takes or returns it. */
-export interface NodeKernel extends Omit<KernelView, 'order'> {
-  newRequests(): KernelBatch;
-  request(requests: KernelBatch): Promise<Int32Array>;
-}
-
 /** A packet that the kernel holds. */
 export interface HeldReply {
   readonly id: number;
@@ -472,8 +466,8 @@ export interface LocalDisk {
   /** As the previous run has left it; null if it is missing or damaged. */
   readonly stamp: Stamp | null;
   readonly log: LogReader;
-  /** Without it, changes that were made without a quorum outlast no restart. */
-  readonly master?: MasterStore;
+  /** For the changes that are made without a quorum. */
+  readonly master: MasterStore;
   /** false if the wall clock may have stood still or gone back since the stamp's last time. */
   readonly isClockReliable: boolean;
   /** Updates `isClockReliable`, because NTP may have set the clock since. */

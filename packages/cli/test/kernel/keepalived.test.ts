@@ -2,9 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseConfig } from '@raftwall/daemon/config';
-import { keepalivedUserChecks, thisHost } from '@raftwall/daemon/host-checks';
+import { thisHost } from '@raftwall/daemon/host-checks';
 import { type KeepalivedConf, readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import {
+  scriptAccessChecks,
+  userChecks,
+} from '../../../daemon/src/health/keepalived/keepalived-user-checks.ts';
 import { TestNamespace } from '../../../netlink/test/support/namespace.ts';
 import { confSummary, dumpSummary, runKeepalived } from '../support/keepalived-dump.ts';
 import { directoryWith, FIXTURES } from '../support/keepalived-files.ts';
@@ -164,7 +168,11 @@ it("doctor checks the FIFO's owner and the script's user on the real file system
     const file = join(directory, 'main');
     const globals = `global_defs { script_user ${scriptUser}\nvrrp_notify_fifo ${fifo} ${fifoUser} }`;
     writeFileSync(file, `${globals}\nvrrp_script alive { script "/bin/find ${trackFile}" }`);
-    const found = await keepalivedUserChecks(readKeepalivedConf(file), vrrp!, thisHost);
+    const conf = readKeepalivedConf(file);
+    const found = [
+      ...(await userChecks(conf, vrrp!, thisHost)),
+      ...(await scriptAccessChecks(conf, vrrp!, thisHost)),
+    ];
     return found.map(({ severity, check }) => `${severity} ${check.replace('keepalived.', '')}`);
   };
   expect(await findings('root', 'nobody')).toEqual(['ok fifo-user']);

@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import type { SurveyReport } from '@raftwall/admin-api/client';
 import { parseConfig } from '@raftwall/daemon/config';
 import type { Finding, Host } from '@raftwall/daemon/host-checks';
-import { grantedBufferChecks, keepalivedChecks, kernelChecks } from '@raftwall/daemon/host-checks';
+import { grantedBufferChecks, keepalivedChecks } from '@raftwall/daemon/host-checks';
 import { readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { expect, it } from 'vitest';
+import { ofKernel } from '../../../daemon/src/health/host/check-list.ts';
+import { runChecks } from '../../../daemon/src/health/host/host-check.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
 
 type Settings = Record<string, string | null>;
@@ -33,7 +35,7 @@ async function troublesOf(settings: Settings): Promise<readonly Finding[]> {
     'eventBuffer grantedBytes': settings[buffer],
   };
   const report = { nodes: [{ node: 'a', facts }] } as unknown as SurveyReport;
-  return [...(await kernelChecks(host, config)), ...grantedBufferChecks(report)].filter(
+  return [...(await runChecks(ofKernel, { config }, host)), ...grantedBufferChecks(report)].filter(
     ({ severity }) => severity !== 'ok',
   );
 }

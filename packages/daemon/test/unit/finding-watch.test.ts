@@ -7,7 +7,6 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../src/config/index.ts';
 import { ContinuousChecks } from '../../src/health/host/continuous-checks.ts';
 import { FindingWatch } from '../../src/health/host/finding-watch.ts';
-import { checkCodes } from '../../src/health/host/index.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 const sysctl = '/proc/sys/net/netfilter/nf_conntrack_';
@@ -59,15 +58,6 @@ it('every fact of a host check has the name of its check in the registry', () =>
   const facts = Array.from(calls, ([, code, reason]) => ({ code, reason }));
   expect(facts.length).toBeGreaterThan(60);
   expect(facts.filter((it) => rowOf(it).localCheck === undefined)).toEqual([]);
-});
-
-it('checkCodes has the code of a warning, and that of an error', () => {
-  expect(checkCodes).toMatchObject({
-    'config.certificates': ['certificate-expiring', 'certificate-expired'],
-    'keepalived.liveness': ['keepalived-outdated', 'keepalived-misconfigured'],
-    'keepalived.selinux': 'selinux-label',
-    'kernel.forwarding': 'not-ready',
-  });
 });
 
 it('a problem has the reason and the exact remedy of its finding', async () => {

@@ -158,15 +158,3 @@ export function readOperation(bytes: Uint8Array, start: number, into: FlowFields
   } else if (kind >= OperationKind.delete) into.attributes = 0;
   else readPayload(bytes, payload, into);
 }
-
-/**
- * Walks a blob to its end, so that a caller knows that all of it is well-formed before applying any of it.
- *
- * @returns the number of operations.
- * @throws {FlowCodecError} With offset and reason, if any byte is malformed.
- */
-export function validateOperations(blob: Uint8Array): number {
-  const reader = new OperationReader(blob);
-  while (reader.next());
-  return reader.count;
-}

@@ -13,9 +13,9 @@ import {
   OperationKind,
   OperationReader,
   OperationWriter,
-  validateOperations,
 } from '../../src/index.ts';
 import { keyOf, newFlow, Random } from '../arbitrary-flows.ts';
+import { countOperations } from '../count-operations.ts';
 
 /** Expectation number `number` of the flow with key number `master`, with any values from `seed`. */
 function newExpectation(master: number, number: number, seed = number): ExpectationRecord {
@@ -93,7 +93,7 @@ describe('operations on expectations', () => {
     expect(writer.view()[0]).toBe(OPERATION_FORMAT_VERSION);
     // A release that knows no expectations would not have let them pass.
     blob[0] = OPERATION_FORMAT_VERSION;
-    expect(() => validateOperations(blob)).toThrow(/operation kind 6 is unknown/);
+    expect(() => countOperations(blob)).toThrow(/operation kind 6 is unknown/);
   });
 
   it('are never longer than an operation may be', () => {
@@ -107,7 +107,7 @@ describe('operations on expectations', () => {
   it('give an error for every cut, and operations or an error for any flipped bytes', () => {
     const blob = pack([newExpectation(1, 1), newExpectation(3, 2)]);
     for (let length = 0; length < blob.length; length += 1) {
-      expect(() => validateOperations(blob.subarray(0, length))).toThrow(FlowCodecError);
+      expect(() => countOperations(blob.subarray(0, length))).toThrow(FlowCodecError);
     }
     const change = fc.tuple(fc.nat(), fc.nat(255));
     fc.assert(

@@ -12,9 +12,9 @@ import {
   OperationLimitError,
   OperationReader,
   OperationWriter,
-  validateOperations,
 } from '../../src/index.ts';
 import { arbitraryFlow, contentOf, keyText, newFlow } from '../arbitrary-flows.ts';
+import { countOperations } from '../count-operations.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -32,7 +32,7 @@ describe('operations', () => {
     fc.assert(
       fc.property(operations, (list) => {
         const blob = pack(list as never);
-        expect(validateOperations(blob)).toBe(list.length);
+        expect(countOperations(blob)).toBe(list.length);
         const reader = new OperationReader(blob);
         for (const [kind, flow] of list) {
           expect(reader.next()).toBe(true);
@@ -96,7 +96,7 @@ describe('operations', () => {
     const blob = pack([]);
     blob[0] = 3;
     expect(() => new OperationReader(blob)).toThrow(FlowCodecVersionError);
-    expect(() => validateOperations(blob)).toThrow(/version 3.*reads version 2/);
+    expect(() => countOperations(blob)).toThrow(/version 3.*reads version 2/);
   });
 
   it('give an error with offset and reason for any cut blob', () => {
@@ -106,9 +106,9 @@ describe('operations', () => {
       ['delete', newFlow(2, 0, 9)],
     ]);
     for (let length = 0; length < blob.length; length += 1) {
-      expect(() => validateOperations(blob.subarray(0, length))).toThrow(FlowCodecError);
+      expect(() => countOperations(blob.subarray(0, length))).toThrow(FlowCodecError);
     }
-    expect(() => validateOperations(Buffer.concat([blob, Uint8Array.of(0)]))).toThrow(/behind/);
+    expect(() => countOperations(Buffer.concat([blob, Uint8Array.of(0)]))).toThrow(/behind/);
   });
 
   it('give operations or a FlowCodecError for any flipped bytes, and never more operations than announced', () => {
@@ -163,7 +163,7 @@ describe('OperationWriter', () => {
       }
     }
     expect(writer.byteLength).toBeLessThanOrEqual(1024);
-    expect(validateOperations(writer.finish())).toBe(writer.count);
+    expect(countOperations(writer.finish())).toBe(writer.count);
   });
 
   it('refuses values that the format cannot carry and keeps what it had', () => {
@@ -179,7 +179,7 @@ describe('OperationWriter', () => {
     flow.zoneDirection = 3;
     expect(() => writer.update(flow)).toThrow(FlowValueError);
     expect(writer.count).toBe(0);
-    expect(validateOperations(writer.finish())).toBe(0);
+    expect(countOperations(writer.finish())).toBe(0);
   });
 
   it('grows far beyond its first buffer', () => {

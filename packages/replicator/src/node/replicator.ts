@@ -1,16 +1,10 @@
-import type { LeaderDuties } from '../cluster/leader-duties.ts';
-import type { FilterOptions } from '../flows/domain.ts';
 import type { NodeDependencies } from '../log/node-context.ts';
-import type { HooksWatch } from '../operator/checks/hooks-watch.ts';
 import type { NodeOptions, ReplicatorOptions } from '../options.ts';
-import type { AdmissionFilter } from '../path/admission.ts';
 import type { PathChannel } from '../path/channel.ts';
 import type { KernelTable } from '../ports.ts';
-import type { ForeignDeletes } from '../table/capture/foreign-deletes.ts';
 import type { ReplicatorDependencies } from './dependencies.ts';
 import type { TrafficGroup } from './group.ts';
 import { ClusterNode } from './node.ts';
-import type { NodeParts } from './node-parts.ts';
 
 /** For a data path in another thread, which has the kernel's sockets and the queues. */
 interface ThreadedDependencies extends Omit<ReplicatorDependencies, 'kernel'> {
@@ -20,15 +14,6 @@ interface ThreadedDependencies extends Omit<ReplicatorDependencies, 'kernel'> {
 
 /** The node of a firewall. */
 export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDependencies> {
-  declare readonly parts: NodeParts & {
-    readonly hooksWatch: HooksWatch;
-    readonly foreignDeletes: ForeignDeletes;
-    /** @deprecated Use `leaderDuties`. */
-    readonly holderFirst: LeaderDuties;
-    /** @deprecated Use `leaderDuties`. */
-    readonly unfitLeader: LeaderDuties;
-  };
-
   /** @throws {TypeError} If there is no traffic group. */
   constructor(
     options: ReplicatorOptions,
@@ -38,25 +23,11 @@ export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDepende
     const dependencies = given as ReplicatorDependencies;
     if (options.groups.length === 0) throw new TypeError('a replicator needs a traffic group');
     super(options, appliedIndex, dependencies, { options, dependencies });
-    const { firewall, leaderDuties } = this.parts;
-    const { hooksWatch, foreignDeletes } = firewall!.context;
-    const aliases = { holderFirst: leaderDuties, unfitLeader: leaderDuties };
-    Object.assign(this.parts, { hooksWatch, foreignDeletes }, aliases);
   }
 
   /** The group whose active node takes leadership. */
   get first(): TrafficGroup {
     return this.groups[0]!;
-  }
-
-  /** Replaces the replication filter. The resync adds the flows that pass now; on the active node it drops the others from the table. */
-  setFilter(filter: FilterOptions, admission?: AdmissionFilter): void {
-    const { domain, capture } = this.options;
-    const { tcpStates, marks } = admission ?? capture;
-    this.reconfigure({
-      domain: { ...domain, ignoreEndpoints: [], ...filter },
-      capture: { ...capture, tcpStates, marks },
-    });
   }
 
   /** Changes the filter, the VIPs and the replication rules, apart from `asymmetric`, of a running node. */

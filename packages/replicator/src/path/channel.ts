@@ -84,9 +84,6 @@ export type ToPath =
   | (PathRequest & { readonly id: number })
   | Commit
   | { readonly kind: 'watch'; readonly isOn: boolean }
-  /** @deprecated Only a node of release 0.3.0 sends these two. They are ignored. */
-  | { readonly kind: 'adopt'; readonly operations: Uint8Array }
-  | { readonly kind: 'share'; readonly records: Uint8Array }
   | { readonly kind: 'revoked'; readonly changes: readonly KeyChange[] }
   | { readonly kind: 'restored'; readonly index: number }
   | { readonly kind: 'settings'; readonly settings: PathSettings }

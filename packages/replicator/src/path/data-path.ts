@@ -45,7 +45,6 @@ export class DataPath {
         new PathContext(message.options, this.#ports, this.setup),
         new FlowBatch(this.#ports.kernel),
       );
-    if (message.kind === 'adopt' || message.kind === 'share') return;
     const rounds = this.#rounds!;
     const { domains, feed } = rounds.context;
     switch (message.kind) {

@@ -19,26 +19,6 @@ it('a held reply passes, and its flow is in the other kernel, while both nodes h
   expect([fw1.kernel.released, fw2.kernel.log]).toEqual([[id], ['create 40000']]);
 });
 
-it("a refused entry is not taken for the tuple's next connection by a resync that had dumped it", async () => {
-  const { clock, fw1, fw2 } = await pair();
-  const [stale, live] = [5_000, 5_001].map((natPort) =>
-    flowOf({ natTo: '192.168.1.100', natPort }),
-  );
-  const generations = new Uint8Array(Float64Array.of(2 ** 40).buffer);
-  const commit = { kind: 'commit', index: 1, operations: packFlows([live]), generations };
-  fw1.kernel.unobserved(live);
-  fw1.path.onMessage(commit);
-  fw2.kernel.born(stale);
-  fw2.path.onMessage({ kind: 'restored', index: 1 });
-  fw2.path.onMessage({ kind: 'settings', settings: fw2.settings });
-  await clock.advance(250);
-  const dumped = new RecordWriter();
-  dumped.add(stale, 1);
-  fw2.path.onMessage({ kind: 'share', records: dumped.take() });
-  await clock.advance(250);
-  expect(fw1.kernel.get(live)?.replyL4).toBe(live.replyL4);
-});
-
 it("an uncommitted close does not hide the tuple's next connection, which a later epoch logs", async () => {
   const { clock, fw1, fw2 } = await pair();
   fw1.path.onMessage({ kind: 'settings', settings: { ...fw1.settings, commitsRarely: true } });

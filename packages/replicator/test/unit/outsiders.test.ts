@@ -25,6 +25,11 @@ async function restart(node: FakeNode, domain: DomainOptions): Promise<void> {
 describe('a filter that changes while the nodes run', () => {
   const wide = { protocols: [6, 17], ignorePrefixes: [], onlyPrefixes: [], zones: [] };
 
+  function reload({ replicator }: FakeNode, filter: Partial<DomainOptions>, marks = []): void {
+    const { domain, capture } = replicator.options;
+    replicator.reconfigure({ domain: { ...domain, ...filter }, capture: { ...capture, marks } });
+  }
+
   it.each([
     ['fw1', 'fw2', 'fw3'],
     ['fw3', 'fw2', 'fw1'],
@@ -38,7 +43,7 @@ describe('a filter that changes while the nodes run', () => {
       [wide, 3],
     ] as const) {
       for (const id of order) {
-        cluster.node(id).replicator.setFilter(filter);
+        reload(cluster.node(id), filter);
         await cluster.clock.advance(500);
         expect(active.count()).toBe(3);
       }
@@ -50,11 +55,11 @@ describe('a filter that changes while the nodes run', () => {
   it('admits the flows with a mark that passes now', async () => {
     const { clock, nodes } = await activeCluster();
     const [fw1, fw2] = nodes;
-    fw1.replicator.setFilter(wide, { tcpStates: [], marks: [{ value: 7, mask: 7 }] });
+    reload(fw1, wide, [{ value: 7, mask: 7 }]);
     fw1.kernel.born(kept);
     await clock.advance(500);
     expect(fw2.kernel.has(kept)).toBe(false);
-    fw1.replicator.setFilter(wide, { tcpStates: [], marks: [] });
+    reload(fw1, wide);
     await clock.advance(500);
     expect(fw2.kernel.has(kept)).toBe(true);
   });
@@ -64,7 +69,7 @@ describe('a filter that changes while the nodes run', () => {
     const [fw1, fw2] = cluster.nodes as [FakeNode, FakeNode];
     for (const flow of [kept, ignored, udp]) fw1.kernel.born(flow);
     await cluster.clock.advance(100);
-    fw2.replicator.setFilter(narrow);
+    reload(fw2, narrow);
     fw1.setRole('default', 'BACKUP');
     fw2.setRole('default', 'MASTER');
     await cluster.clock.advance(30_000);
@@ -72,7 +77,7 @@ describe('a filter that changes while the nodes run', () => {
     expect(fw2.kernel.count()).toBe(3);
     await Promise.all([fw2.replicator.reconcileNow(), cluster.clock.advance(100)]);
     expect(fw2.counters.kernelDigestsDifferent).toBe(0);
-    fw2.replicator.setFilter(wide);
+    reload(fw2, wide);
     await cluster.clock.advance(500);
     expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([3, 3, 3]);
   });

@@ -68,7 +68,7 @@ export const ofKernel: readonly HostCheck[] = [
   }),
 ];
 
-export const ofRuleset: readonly HostCheck[] = [
+const ofRuleset: readonly HostCheck[] = [
   // In the daemon, tracking is part of readiness.
   hostCheck({
     inputs: [],

@@ -8,14 +8,4 @@ export { withOneIpvsFinding } from '../kernel/ipvs-checks.ts';
 export { grantedBufferChecks } from '../kernel/kernel-checks.ts';
 export { type Finding, ok, orOk, type Severity } from './finding.ts';
 export { type Host, thisHost } from './host.ts';
-export {
-  checkCodes,
-  codeOf,
-  configWarning,
-  error,
-  keepalivedUserChecks,
-  kernelChecks,
-  rulesetChecks,
-  warning,
-} from './released.ts';
 export { siteOf } from './site.ts';

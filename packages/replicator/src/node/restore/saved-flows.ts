@@ -12,7 +12,7 @@ import { flowsPage, type SavedState, tenuresPage } from './saved-pages.ts';
 import type { StampKeeper } from './stamp.ts';
 
 export interface SavedFlowsDependencies extends FirewallContext {
-  readonly store: MasterStore | undefined;
+  readonly store: MasterStore;
   readonly stamps: StampKeeper;
   readonly groups: readonly TrafficGroup[];
   readonly isInSync: () => boolean;
@@ -35,17 +35,6 @@ const burstMs = 5_000;
 const addressDelayMs = 50;
 const flowsPerPageMax = 100;
 
-/** For a `LocalDisk` that was written for a release before 0.5.0. */
-const noStore: MasterStore = {
-  tenures: null,
-  pagesPath: '',
-  pagesError: null,
-  writeTenures: () => {},
-  readPages: async () => [],
-  appendPages: async () => {},
-  replacePages: async () => {},
-};
-
 /** A MASTER that cannot commit saves its kernel's flows to its own disk (ADR 23). They never enter the log from there. */
 export class SavedFlows {
   readonly #options: ReplicatorOptions;
@@ -66,7 +55,6 @@ export class SavedFlows {
     this.#dependencies = dependencies;
     this.#file = new SavedFile({
       ...dependencies,
-      store: dependencies.store ?? noStore,
       revoked: new Map(dependencies.groups.map(({ name, parts }) => [name, parts.revoked])),
       onBroken: () => this.#noteSaved(),
     });
@@ -76,7 +64,7 @@ export class SavedFlows {
   async load(withFlows: boolean, saved: Stamp['saved']): Promise<SavedState | null> {
     const { store, groups, appliedIndex } = this.#dependencies;
     const state = await this.#file.load(withFlows, saved, this.#options.kernelIncarnation);
-    const isSameKernel = store?.tenures?.kernel === this.#options.kernelIncarnation;
+    const isSameKernel = store.tenures?.kernel === this.#options.kernelIncarnation;
     // Without its log, the node may be joining another cluster.
     if (isSameKernel && appliedIndex() > 0) this.#storedTenures = store.tenures.groups;
     for (const { name, parts } of groups)
@@ -127,8 +115,7 @@ export class SavedFlows {
 
   get #forwards(): boolean {
     const { applier, vrrpMode, restoreWithinSeconds } = this.#options;
-    const isWanted =
-      this.#dependencies.store !== undefined && applier.writesKernel && restoreWithinSeconds !== 0;
+    const isWanted = applier.writesKernel && restoreWithinSeconds !== 0;
     const isMaster = this.#dependencies.groups.some(({ activity }) => activity.mastering);
     return isWanted && policyOf(vrrpMode).movesVips && isMaster;
   }
@@ -149,7 +136,7 @@ export class SavedFlows {
       !tenure.isKnown || tenure.record === this.#storedTenures[name];
     if (groups.every(isStored)) return;
     this.#storedTenures = this.#tenures;
-    store?.writeTenures({ kernel: this.#options.kernelIncarnation, groups: this.#storedTenures });
+    store.writeTenures({ kernel: this.#options.kernelIncarnation, groups: this.#storedTenures });
   }
 
   #dueMs(aloneSinceMs: number): number {
