@@ -28,7 +28,12 @@ const layers: Readonly<Record<string, readonly string[]>> = {
     '@raftwall/admin-api',
     '@raftwall/dashboard',
   ],
-  '@raftwall/cli': ['@raftwall/admin-api', '@raftwall/daemon', constants],
+  '@raftwall/cli': [
+    '@raftwall/admin-api',
+    '@raftwall/daemon',
+    '@raftwall/keepalived/conf',
+    constants,
+  ],
   '@raftwall/lab': ['*'],
   bench: ['*'],
 };
@@ -192,11 +197,7 @@ describe('layers', () => {
     const wrong = files.filter(
       ({ package: name, imports }) =>
         name === '@raftwall/cli' &&
-        imports.some((it) =>
-          /^@raftwall\/daemon(?!\/(config|setup|keepalived-conf|host-checks|internal(\/health|\/keepalived-conf)?)$)/.test(
-            it,
-          ),
-        ),
+        imports.some((it) => /^@raftwall\/daemon(?!\/(config|setup|host-checks)$)/.test(it)),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });

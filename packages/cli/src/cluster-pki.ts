@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { access, chmod, mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { openssl } from '@raftwall/daemon/internal';
+import { openssl } from '@raftwall/daemon/setup';
 import { CommandError, UsageError } from './errors.ts';
 
 const dayMs = 86_400_000;

@@ -3,8 +3,10 @@ export { bucketOf, bucketSeed } from './cluster/steering/buckets.ts';
 export { FrameKind, frameFields, steeringEtherType } from './cluster/steering/frames.ts';
 export * from './cluster/steering/port.ts';
 export * from './errors.ts';
+export { parseAddress } from './flows/address.ts';
 export type { FilterOptions } from './flows/domain.ts';
 export { GroupSelectors } from './flows/group-selectors.ts';
+export { prepareRules } from './flows/replication-rules.ts';
 export {
   Checkpointer,
   type CheckpointerOptions,
@@ -12,23 +14,25 @@ export {
   checkpointerDefaults,
 } from './log/checkpointer.ts';
 export { ClusterState } from './log/cluster-state.ts';
-export type { NodeEvent } from './log/event-log.ts';
+export type { Action, NodeEvent } from './log/event-log.ts';
 export { RaftConsensus } from './log/raft-consensus.ts';
 export type { SettingsRevision } from './log/settings-history.ts';
 export { ReplicatedStateMachine } from './log/state-machine.ts';
-export { bucketCount } from './log/steering-map.ts';
+export { allBuckets, bucketCount } from './log/steering-map.ts';
 export { isTokenRecord, type TokenRecord, TokenTable, tokenRecordsMax } from './log/token-table.ts';
 export { ReplicatorCounters } from './metrics.ts';
 export type { GroupPorts, ReplicatorDependencies } from './node/dependencies.ts';
 export { Replicator, Witness, type WitnessOptions } from './node/replicator.ts';
 export { Admin, type AdminOptions } from './operator/admin/admin.ts';
-export type { FlowProbe } from './operator/admin/drill.ts';
+export type { FlowProbe, MoveState, TrafficWatch } from './operator/admin/drill.ts';
 export { explainLimits } from './operator/admin/explainer.ts';
 export { HealthWatch } from './operator/admin/health-watch.ts';
 export { PeerDocuments } from './operator/admin/peer-documents.ts';
 export { SharedLog } from './operator/admin/shared-log.ts';
 export type { Comparison, HealthSources } from './operator/admin/status-board.ts';
 export { TokenLog } from './operator/admin/token-log.ts';
+export { forwardingStandbys } from './operator/health/facts/traffic.ts';
+export { alarmKey } from './operator/health/judge/alarms.ts';
 export { healthOf } from './operator/health/judge/judge.ts';
 export { type HealthCode, problem, problemKinds } from './operator/health/registry/problems.ts';
 export { plainText } from './operator/health/report.ts';
@@ -44,7 +48,19 @@ export {
 } from './operator/views/reasons.ts';
 export type * from './operator/views/status.ts';
 export * from './options.ts';
+export { isEstablishedTcp } from './path/hold.ts';
 export * from './ports.ts';
+export type {
+  Link,
+  Neighbor,
+  Network,
+  NetworkTables,
+  Route,
+  RouteQuery,
+  RouteResult,
+  TakeoverAdditions,
+} from './reach/network.ts';
 export { heirs } from './role/heirs.ts';
 export { policyOf } from './role/modes/policies.ts';
 export { TrackAge } from './role/rank.ts';
+export { Turns } from './tasks.ts';

@@ -4,3 +4,4 @@ export { BadAnswerError, RefusedError, UnreachableError } from './errors.ts';
 export { FetchTransport } from './fetch-transport.ts';
 export { groupedAdvice } from './grouped-advice.ts';
 export { groupedProblems } from './grouped-problems.ts';
+export * from './verdict-view.ts';

@@ -49,3 +49,4 @@ export { groupedAdvice } from './grouped-advice.ts';
 export { groupedProblems } from './grouped-problems.ts';
 export { type ClientTarget, NodeTransport } from './node-transport.ts';
 export type { Transport } from './transport.ts';
+export * from './verdict-view.ts';

@@ -1,5 +1,4 @@
-import type { Failover } from '@raftwall/admin-api/client';
-import { outageText } from '@raftwall/admin-api/internal/client';
+import { type Failover, outageText } from '@raftwall/admin-api/client';
 import type { Run } from '../context.ts';
 import { EXIT } from '../exit-codes.ts';
 import { printable } from '../output/printable.ts';

@@ -1,5 +1,9 @@
-import { type FlowEvent, groupedProblems, type NodeStatus } from '@raftwall/admin-api/client';
-import { plannedText } from '@raftwall/admin-api/internal/client';
+import {
+  type FlowEvent,
+  groupedProblems,
+  type NodeStatus,
+  plannedText,
+} from '@raftwall/admin-api/client';
 import type { CommandContext, Run } from '../context.ts';
 import { UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';

@@ -1,6 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { type Finding, orOk } from '@raftwall/daemon/host-checks';
-import { failed, unintendedReasons } from '@raftwall/daemon/internal/health';
+import { type Finding, failed, orOk, unintendedReasons } from '@raftwall/daemon/host-checks';
 import { classText, coverageText } from '../output/coverage-text.ts';
 import { flowLine } from '../output/flow-line.ts';
 

@@ -13,13 +13,19 @@ import {
   parseConfig,
   withSettingsCopy,
 } from '@raftwall/daemon/config';
-import { type Finding, grantedBufferChecks, type Host, ok } from '@raftwall/daemon/host-checks';
-import { checkOnce, failed } from '@raftwall/daemon/internal/health';
+import {
+  checkOnce,
+  type Finding,
+  failed,
+  grantedBufferChecks,
+  type Host,
+  ok,
+} from '@raftwall/daemon/host-checks';
 import {
   type KeepalivedConf,
   KeepalivedConfError,
   readKeepalivedConf,
-} from '@raftwall/daemon/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 import { isNotSetUp, SET_UP } from '../advice.ts';
 import { statusAfterElection } from '../election-wait.ts';
 import { coverageChecks } from './coverage-checks.ts';

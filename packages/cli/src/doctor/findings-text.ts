@@ -1,5 +1,4 @@
-import type { Finding, Severity } from '@raftwall/daemon/host-checks';
-import { rowOf } from '@raftwall/daemon/internal/health';
+import { type Finding, rowOf, type Severity } from '@raftwall/daemon/host-checks';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 
 const styles: Readonly<Record<Severity, Style>> = { ok: 'good', warning: 'warn', error: 'bad' };

@@ -1,6 +1,5 @@
 import type { HealthProblem, NodeStatus } from '@raftwall/admin-api/client';
-import { type Finding, ok } from '@raftwall/daemon/host-checks';
-import { checkOf, failed, rowOf } from '@raftwall/daemon/internal/health';
+import { checkOf, type Finding, failed, ok, rowOf } from '@raftwall/daemon/host-checks';
 
 /**
  * Joins the findings of `doctor` with the health of the daemon. A fact that both have is listed once, in the words of `doctor`.

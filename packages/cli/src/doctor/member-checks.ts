@@ -1,6 +1,5 @@
 import type { NodeStatus, SurveyReport } from '@raftwall/admin-api/client';
-import { type Finding, ok, orOk } from '@raftwall/daemon/host-checks';
-import { checkOf, failed } from '@raftwall/daemon/internal/health';
+import { checkOf, type Finding, failed, ok, orOk } from '@raftwall/daemon/host-checks';
 import { pathLines, untestedTexts } from '../output/paths-text.ts';
 
 /** The comparisons that get a line when they pass, each with the prefix of the host facts that it counts. */

@@ -5,7 +5,7 @@ import {
   placeText,
   readKeepalivedConf,
   visible,
-} from '@raftwall/daemon/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 import { CommandError } from '../errors.ts';
 
 /** The settings that follow from a keepalived.conf. */

@@ -1,5 +1,10 @@
-import type { Coverage, Explanation, FlowExplanation } from '@raftwall/admin-api/client';
-import { pathText, survivalText } from '@raftwall/admin-api/internal/client';
+import {
+  type Coverage,
+  type Explanation,
+  type FlowExplanation,
+  pathText,
+  survivalText,
+} from '@raftwall/admin-api/client';
 import { flowLine } from './flow-line.ts';
 
 type FlowClass = Coverage['classes'][number];

@@ -1,6 +1,12 @@
-import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
-import { groupedAdvice, groupedProblems } from '@raftwall/admin-api/client';
-import { isShareCertain, plannedText, verdictLevel } from '@raftwall/admin-api/internal/client';
+import {
+  groupedAdvice,
+  groupedProblems,
+  isShareCertain,
+  type MemberStatus,
+  type NodeStatus,
+  plannedText,
+  verdictLevel,
+} from '@raftwall/admin-api/client';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 import { coverageText } from './coverage-text.ts';
 import { pathLines } from './paths-text.ts';

@@ -1,5 +1,4 @@
-import type { VerifyReport } from '@raftwall/admin-api/client';
-import { isShareCertain } from '@raftwall/admin-api/internal/client';
+import { isShareCertain, type VerifyReport } from '@raftwall/admin-api/client';
 import { classLines, coverageText, forecastText } from './coverage-text.ts';
 import { flowLine } from './flow-line.ts';
 import { table } from './table.ts';

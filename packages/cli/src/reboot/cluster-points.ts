@@ -1,5 +1,5 @@
 import type { HealthProblem, NodeStatus } from '@raftwall/admin-api/client';
-import { rowOf } from '@raftwall/daemon/internal/health';
+import { rowOf } from '@raftwall/daemon/host-checks';
 import { successorsOf } from './traffic-points.ts';
 import { type Point, point } from './verdict.ts';
 

@@ -1,6 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import type { Host } from '@raftwall/daemon/host-checks';
-import { forecastBoot } from '@raftwall/daemon/internal/health';
+import { forecastBoot, type Host } from '@raftwall/daemon/host-checks';
 import { type Point, point } from './verdict.ts';
 
 /**

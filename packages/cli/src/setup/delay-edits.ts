@@ -4,7 +4,7 @@ import {
   disabledMark,
   type Statement,
   type VrrpInstance,
-} from '@raftwall/daemon/internal/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 import type { SourceEditor } from './source-editor.ts';
 
 /** Hands an instance's `preempt_delay` from keepalived to raftwalld. @returns Notes for the operator. */

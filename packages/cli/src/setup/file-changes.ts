@@ -1,14 +1,14 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { type FileRights, replaceFile } from '@raftwall/daemon/setup';
 import {
   backupOf,
   delayMarks,
   disabledMark,
   redactedLines,
   withoutMarks,
-} from '@raftwall/daemon/internal/keepalived-conf';
-import { type FileRights, replaceFile } from '@raftwall/daemon/setup';
+} from '@raftwall/keepalived/conf';
 import { FILE_HEADERS_ONLY, formatPatch, structuredPatch } from 'diff';
 import { CommandError } from '../errors.ts';
 import type { Undo } from './undo.ts';

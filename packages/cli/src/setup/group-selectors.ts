@@ -1,12 +1,12 @@
 import { canonicalPrefix, parsePrefix } from '@raftwall/daemon/config';
+import { overlap } from '@raftwall/daemon/setup';
 import {
   all,
   KeepalivedConfError,
   type KeepalivedSource,
   type Statement,
   type VrrpInstance,
-} from '@raftwall/daemon/keepalived-conf';
-import { overlap } from '@raftwall/daemon/setup';
+} from '@raftwall/keepalived/conf';
 import { type Route, routeIn } from './routes.ts';
 
 type Instances = readonly VrrpInstance[];

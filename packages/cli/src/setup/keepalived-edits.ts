@@ -1,5 +1,6 @@
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import { keepalivedChecks } from '@raftwall/daemon/host-checks';
+import { keepalivedWord, type PriorityBand } from '@raftwall/daemon/setup';
 import {
   all,
   descendants,
@@ -7,8 +8,7 @@ import {
   type KeepalivedSource,
   readKeepalivedSource,
   type Statement,
-} from '@raftwall/daemon/keepalived-conf';
-import { keepalivedWord, type PriorityBand } from '@raftwall/daemon/setup';
+} from '@raftwall/keepalived/conf';
 import type { Machine } from './machine.ts';
 import type { Placer } from './placement.ts';
 import { hasWeights } from './priorities.ts';

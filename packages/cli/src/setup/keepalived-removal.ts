@@ -10,7 +10,7 @@ import {
   type Statement,
   scriptsReading,
   withoutMarks,
-} from '@raftwall/daemon/internal/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 import { CommandError } from '../errors.ts';
 import { type FileChange, keepalivedChanges } from './file-changes.ts';
 import { addedHeading } from './keepalived-edits.ts';

@@ -1,5 +1,5 @@
 import type { VrrpInstanceOption } from '@raftwall/daemon/config';
-import type { KeepalivedConf, SyncGroup, VrrpInstance } from '@raftwall/daemon/keepalived-conf';
+import type { KeepalivedConf, SyncGroup, VrrpInstance } from '@raftwall/keepalived/conf';
 import { CommandError } from '../errors.ts';
 import { distinctVips, vipsOf } from './vrrp-settings.ts';
 

@@ -3,13 +3,13 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type DaemonConfig, VIRTUAL_ADDRESSES_MAX } from '@raftwall/daemon/config';
+import type { ClusterSettings, PriorityBand } from '@raftwall/daemon/setup';
 import {
   KeepalivedConfError,
   type KeepalivedSource,
   placeText,
   readKeepalivedSource,
-} from '@raftwall/daemon/keepalived-conf';
-import type { ClusterSettings, PriorityBand } from '@raftwall/daemon/setup';
+} from '@raftwall/keepalived/conf';
 import { CommandError } from '../errors.ts';
 import { runRaftwalld } from '../raftwalld.ts';
 import { configOf, type Follow, type OwnSettings } from './config-text.ts';

@@ -1,7 +1,7 @@
 import { realpathSync, statSync } from 'node:fs';
 import { chmod, chown } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { KeepalivedSource } from '@raftwall/daemon/keepalived-conf';
+import type { KeepalivedSource } from '@raftwall/keepalived/conf';
 import type { Machine } from './machine.ts';
 import type { Undo } from './undo.ts';
 

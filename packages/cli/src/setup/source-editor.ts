@@ -5,7 +5,7 @@ import {
   disabledMark,
   KeepalivedConfError,
   type Statement,
-} from '@raftwall/daemon/internal/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 
 /** A statement or a brace as it stands in a file. */
 interface Piece {

@@ -1,3 +1,4 @@
+import { keepalivedWord, livenessScript } from '@raftwall/daemon/setup';
 import {
   all,
   bonusOf,
@@ -10,8 +11,7 @@ import {
   scriptsReading,
   type VrrpInstance,
   type Weighted,
-} from '@raftwall/daemon/keepalived-conf';
-import { keepalivedWord, livenessScript } from '@raftwall/daemon/setup';
+} from '@raftwall/keepalived/conf';
 import { handOverDelay } from './delay-edits.ts';
 import { hasWeights, type Placement } from './priorities.ts';
 import { block, type SourceEditor } from './source-editor.ts';

@@ -14,7 +14,7 @@ import {
   type Statement,
   scriptsReading,
   type VrrpInstance,
-} from '@raftwall/daemon/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 import { type Unit, unitWith } from './keepalived-units.ts';
 import { hasVip, type Machine } from './machine.ts';
 import { hasWeights, type Standing } from './priorities.ts';

@@ -1,12 +1,12 @@
 import { isLinkLocal } from '@raftwall/daemon/config';
+import type { SharedSections } from '@raftwall/daemon/setup';
 import {
   type Check,
   checksInForce,
   type KeepalivedConf,
   type KeepalivedSource,
   type VrrpInstance,
-} from '@raftwall/daemon/keepalived-conf';
-import type { SharedSections } from '@raftwall/daemon/setup';
+} from '@raftwall/keepalived/conf';
 import { importOf } from '../import/keepalived.ts';
 import { divisionOf } from './group-selectors.ts';
 import { hasVip, type Machine } from './machine.ts';

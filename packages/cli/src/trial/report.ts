@@ -1,10 +1,11 @@
 import {
   type AdminClient,
+  isShareCertain,
   type NodeStatus,
+  plannedText,
   RefusedError,
   type TrialMember,
 } from '@raftwall/admin-api/client';
-import { isShareCertain, plannedText } from '@raftwall/admin-api/internal/client';
 import { diffLines } from 'diff';
 import type { Run } from '../context.ts';
 import { statusAfterElection } from '../election-wait.ts';

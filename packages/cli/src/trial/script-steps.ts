@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { readKeepalivedSource, visible } from '@raftwall/daemon/keepalived-conf';
+import { readKeepalivedSource, visible } from '@raftwall/keepalived/conf';
 import { diffArrays } from 'diff';
 import { hasExternalCache } from '../setup/conntrackd.ts';
 import type { FileChange } from '../setup/file-changes.ts';

@@ -3,7 +3,7 @@ import { chmodSync, chownSync, mkdirSync, readFileSync, symlinkSync, writeFileSy
 import { join } from 'node:path';
 import { parseConfig } from '@raftwall/daemon/config';
 import { thisHost } from '@raftwall/daemon/host-checks';
-import { type KeepalivedConf, readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
+import { type KeepalivedConf, readKeepalivedConf } from '@raftwall/keepalived/conf';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   scriptAccessChecks,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readKeepalivedConf, takeoverAdditionsOf } from '@raftwall/daemon/internal/keepalived-conf';
+import { readKeepalivedConf, takeoverAdditionsOf } from '@raftwall/keepalived/conf';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestNamespace } from '../../../netlink/test/support/namespace.ts';
 import { runKeepalived } from '../support/keepalived-dump.ts';

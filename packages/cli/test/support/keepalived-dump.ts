@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { KeepalivedConf, Tracker, Weighted } from '@raftwall/daemon/keepalived-conf';
+import type { KeepalivedConf, Tracker, Weighted } from '@raftwall/keepalived/conf';
 import type { TestNamespace } from '../../../netlink/test/support/namespace.ts';
 
 /** Starts the real keepalived as `fw1`, and stops it after its dump and a line that matches `until`. @returns Its log. */

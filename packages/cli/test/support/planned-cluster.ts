@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { DaemonConfig } from '@raftwall/daemon/config';
-import { priorityRuleOf, readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import type { ClusterSettings, PriorityBand } from '@raftwall/daemon/setup';
+import { priorityRuleOf, readKeepalivedConf } from '@raftwall/keepalived/conf';
 import { inspectMachine, type Machine } from '../../src/setup/machine.ts';
 import { type Plan, planFirewall, planNode, readKeepalived } from '../../src/setup/plan.ts';
 import type { Placement } from '../../src/setup/priorities.ts';

@@ -87,7 +87,6 @@ it('a warning about the configuration has its own remedy', async () => {
 
 it('the checks load no native code', () => {
   const script = `process.dlopen = () => process.exit(1);
-    import('@raftwall/daemon/host-checks');
-    import('@raftwall/daemon/internal/health');`;
+    import('@raftwall/daemon/host-checks');`;
   expect(() => execFileSync(process.execPath, ['--eval', script])).not.toThrow();
 });

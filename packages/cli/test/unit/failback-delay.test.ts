@@ -4,7 +4,7 @@ import {
   priorityRuleOf,
   readKeepalivedConf,
   readKeepalivedSource,
-} from '@raftwall/daemon/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 import { describe, expect, it } from 'vitest';
 import { withoutRaftwall } from '../../src/setup/keepalived-removal.ts';
 import { directoryWith } from '../support/keepalived-files.ts';

@@ -2,9 +2,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SurveyReport } from '@raftwall/admin-api/client';
 import { parseConfig } from '@raftwall/daemon/config';
-import type { Finding, Host } from '@raftwall/daemon/host-checks';
-import { grantedBufferChecks, keepalivedChecks } from '@raftwall/daemon/host-checks';
-import { readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
+import {
+  type Finding,
+  grantedBufferChecks,
+  type Host,
+  keepalivedChecks,
+} from '@raftwall/daemon/host-checks';
+import { readKeepalivedConf } from '@raftwall/keepalived/conf';
 import { expect, it } from 'vitest';
 import { ofKernel } from '../../../daemon/src/health/host/check-list.ts';
 import { runChecks } from '../../../daemon/src/health/host/host-check.ts';

@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { type DaemonConfig, parseConfig } from '@raftwall/daemon/config';
 import { keepalivedChecks } from '@raftwall/daemon/host-checks';
-import { readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
+import { readKeepalivedConf } from '@raftwall/keepalived/conf';
 import { describe, expect, it } from 'vitest';
 import { spareLinkNotes } from '../../src/setup/spare-link.ts';
 import { directoryWith } from '../support/keepalived-files.ts';

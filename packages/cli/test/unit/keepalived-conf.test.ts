@@ -6,7 +6,7 @@ import {
   type KeepalivedConf,
   KeepalivedConfError,
   readKeepalivedConf,
-} from '@raftwall/daemon/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { confSummary } from '../support/keepalived-dump.ts';

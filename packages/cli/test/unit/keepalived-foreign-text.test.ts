@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readKeepalivedSource, redactedText } from '@raftwall/daemon/keepalived-conf';
+import { readKeepalivedSource, redactedText } from '@raftwall/keepalived/conf';
 import { expect, it } from 'vitest';
 import { withoutQuotedSecrets } from '../../src/commands/bugreport.ts';
 import { diffOf } from '../../src/setup/file-changes.ts';

@@ -1,8 +1,8 @@
 import { chmodSync, chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { keepalivedChecks } from '@raftwall/daemon/host-checks';
-import { priorityRuleOf, readKeepalivedConf } from '@raftwall/daemon/keepalived-conf';
 import { livenessScript } from '@raftwall/daemon/setup';
+import { priorityRuleOf, readKeepalivedConf } from '@raftwall/keepalived/conf';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { directoryWith } from '../support/keepalived-files.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readKeepalivedConf, takeoverAdditionsOf } from '@raftwall/daemon/internal/keepalived-conf';
+import { readKeepalivedConf, takeoverAdditionsOf } from '@raftwall/keepalived/conf';
 import { expect, it } from 'vitest';
 import { directoryWith } from '../support/keepalived-files.ts';
 

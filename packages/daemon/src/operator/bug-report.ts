@@ -1,7 +1,7 @@
 import { networkInterfaces, release, totalmem, uptime } from 'node:os';
 import { type MemberReport, withoutSecrets } from '@raftwall/admin-api';
 import { KeepalivedProcess } from '@raftwall/keepalived';
-import { readKeepalivedSource, redactedText } from '@raftwall/keepalived/internal';
+import { readKeepalivedSource, redactedText } from '@raftwall/keepalived/conf';
 import type { Admin, PeerDocuments } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { withoutOwnTables } from '../config/table-names.ts';

@@ -1,5 +1,5 @@
-import { type KeepalivedConf, takeoverAdditionsOf } from '@raftwall/keepalived/internal';
-import type { TakeoverAdditions } from '@raftwall/replicator/internal';
+import { type KeepalivedConf, takeoverAdditionsOf } from '@raftwall/keepalived/conf';
+import type { TakeoverAdditions } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import type { JoinedVrrp } from '../vrrp/vrrp.ts';
 

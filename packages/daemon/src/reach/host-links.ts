@@ -1,5 +1,5 @@
 import type { AddressMonitor } from '@raftwall/netlink';
-import type { Link } from '@raftwall/replicator/internal';
+import type { Link } from '@raftwall/replicator';
 import { SIGNAL_INTERFACE } from '../kernel/route-signals.ts';
 
 type KernelLink = ReturnType<AddressMonitor['links']>[number];

@@ -17,7 +17,7 @@ import {
   type RouteQuery,
   type RouteResult,
   type TakeoverAdditions,
-} from '@raftwall/replicator/internal';
+} from '@raftwall/replicator';
 import { HostLinks } from './host-links.ts';
 
 /** Of /etc/iproute2/rt_protos. All others are routing daemons. */

@@ -1,8 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { deleteTable } from '@raftwall/netlink';
 import { STEERING_FAMILIES, STEERING_TABLE } from '@raftwall/netlink/constants';
-import type { Replicator } from '@raftwall/replicator';
-import { prepareRules } from '@raftwall/replicator/internal';
+import { prepareRules, type Replicator } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import type { Host } from '../host/host.ts';
 import { kernelOptions, liveOptions, replicationOptions } from '../part-options.ts';

@@ -35,5 +35,6 @@ export {
 export { ask, type Contact, type Offer, SetupRefusal } from './exchange.ts';
 export { JOIN_CHECK_FAILED } from './join-checks.ts';
 export { hashOf, idOf, parseJoinToken } from './join-token.ts';
+export { openssl } from './openssl.ts';
 export { type FileRights, replaceFile } from './replace-file.ts';
 export * from './source-nat.ts';

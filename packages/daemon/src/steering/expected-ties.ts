@@ -1,5 +1,4 @@
-import { bucketOf } from '@raftwall/replicator';
-import { allBuckets } from '@raftwall/replicator/internal';
+import { allBuckets, bucketOf } from '@raftwall/replicator';
 import { networkOf, type Prefix } from '../config/ip.ts';
 import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 import { inSlices } from '../runtime/pacing.ts';

@@ -1,7 +1,6 @@
 import { type AddressMonitor, AF_INET, AF_INET6, SetKeys, TrackingRules } from '@raftwall/netlink';
 import { STEERING_TABLE } from '@raftwall/netlink/constants';
-import { bucketCount, bucketOf, type PathFindings } from '@raftwall/replicator';
-import { allBuckets } from '@raftwall/replicator/internal';
+import { allBuckets, bucketCount, bucketOf, type PathFindings } from '@raftwall/replicator';
 import { ipText } from '../config/ip.ts';
 import type { SteeringOptions } from '../config/steering-options.ts';
 import type { RulesetWatch } from '../rules/ruleset-watch.ts';

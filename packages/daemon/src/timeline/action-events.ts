@@ -1,4 +1,4 @@
-import type { Action } from '@raftwall/replicator/internal';
+import type { Action } from '@raftwall/replicator';
 import type { NewEvent } from './stored-event.ts';
 
 /** A process's first netlink socket has its pid as port id. Later ones get numbers beyond every pid. */

@@ -1,5 +1,5 @@
 import type { Timeline, TimelineMember, TimelineQuery } from '@raftwall/admin-api';
-import { durationText } from '@raftwall/admin-api/internal/client';
+import { durationText } from '@raftwall/admin-api/client';
 import type { PeerDocuments } from '@raftwall/replicator';
 import type { EventStore } from './event-store.ts';
 import { mergeEvents, noticeMs } from './merge.ts';

@@ -1,4 +1,4 @@
-import { outageText } from '@raftwall/admin-api/internal/client';
+import { outageText } from '@raftwall/admin-api/client';
 import type { Failover, FailoverCause } from '@raftwall/replicator';
 import type { EventStore } from './event-store.ts';
 import { standInId } from './merge.ts';

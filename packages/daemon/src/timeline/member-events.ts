@@ -1,4 +1,4 @@
-import { durationText } from '@raftwall/admin-api/internal/client';
+import { durationText } from '@raftwall/admin-api/client';
 import type { Admin, NodeEvent, Replicator, SettingsRevision, Witness } from '@raftwall/replicator';
 import { actionEvent, authorText, flowsText } from './action-events.ts';
 import type { EventStore } from './event-store.ts';

@@ -1,5 +1,5 @@
 import type { TimelineEvent } from '@raftwall/admin-api';
-import { durationText } from '@raftwall/admin-api/internal/client';
+import { durationText } from '@raftwall/admin-api/client';
 import { endMsOf, type StoredEvent } from './stored-event.ts';
 
 /** The events of one member, and how far its clock is ahead of this node's. */

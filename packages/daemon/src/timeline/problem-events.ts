@@ -1,6 +1,5 @@
-import type { Problem } from '@raftwall/replicator';
-import { alarmKey } from '@raftwall/replicator/internal';
-import { rowOf } from '@raftwall/replicator/internal/health';
+import { alarmKey, type Problem } from '@raftwall/replicator';
+import { rowOf } from '@raftwall/replicator/health';
 import type { EventStore } from './event-store.ts';
 import type { StoredEvent } from './stored-event.ts';
 

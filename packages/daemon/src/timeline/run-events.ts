@@ -1,6 +1,6 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { durationText } from '@raftwall/admin-api/internal/client';
+import { durationText } from '@raftwall/admin-api/client';
 import { readTextFile } from '../config/text-file.ts';
 import { replaceFile, syncDirectory } from '../setup/replace-file.ts';
 import type { EventStore } from './event-store.ts';

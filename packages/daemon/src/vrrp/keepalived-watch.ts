@@ -1,7 +1,6 @@
 import { statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { KeepalivedProcess } from '@raftwall/keepalived';
-import type { VirtualAddress } from '@raftwall/keepalived/internal';
 import {
   type KeepalivedConf,
   KeepalivedConfError,
@@ -9,8 +8,9 @@ import {
   type PriorityRule,
   priorityRuleOf,
   readKeepalivedSource,
+  type VirtualAddress,
   type VrrpScript,
-} from '@raftwall/keepalived/internal';
+} from '@raftwall/keepalived/conf';
 
 /** Finds a new file that an `include` pattern matches, and a directory that has become readable. */
 const rereadMs = 10_000;

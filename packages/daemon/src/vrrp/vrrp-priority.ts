@@ -1,5 +1,5 @@
 import type { VrrpLine } from '@raftwall/keepalived';
-import type { PriorityRule } from '@raftwall/keepalived/internal';
+import type { PriorityRule } from '@raftwall/keepalived/conf';
 import type { VrrpPriority } from '@raftwall/replicator';
 
 /** The track file as keepalived finds it. */

@@ -6,7 +6,7 @@ import {
   VrrpFollower,
   type VrrpName,
 } from '@raftwall/keepalived';
-import type { KeepalivedConf, VirtualAddress } from '@raftwall/keepalived/internal';
+import type { KeepalivedConf, VirtualAddress } from '@raftwall/keepalived/conf';
 import { FileAccessCounter } from '@raftwall/netlink';
 import {
   type Consensus,

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readKeepalivedConf } from '@raftwall/keepalived/internal';
+import { readKeepalivedConf } from '@raftwall/keepalived/conf';
 import { problem } from '@raftwall/replicator';
-import { rowOf } from '@raftwall/replicator/internal/health';
+import { rowOf } from '@raftwall/replicator/health';
 import { afterEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../src/config/index.ts';
 import { ContinuousChecks } from '../../src/health/host/continuous-checks.ts';

@@ -1,5 +1,5 @@
 import { withoutSecrets } from '@raftwall/admin-api';
-import { redactedText } from '@raftwall/keepalived/internal';
+import { redactedText } from '@raftwall/keepalived/conf';
 import { SetTable } from '@raftwall/replicator/sets';
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../src/config/config-file.ts';

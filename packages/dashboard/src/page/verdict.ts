@@ -3,8 +3,9 @@ import {
   groupedProblems,
   type HealthProblem,
   type NodeStatus,
+  plannedText,
+  verdictLevel,
 } from '@raftwall/admin-api/client';
-import { plannedText, verdictLevel } from '@raftwall/admin-api/internal/client';
 
 /** The top of the page. */
 export interface Verdict {

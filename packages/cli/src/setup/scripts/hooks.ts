@@ -4,7 +4,7 @@ import {
   type KeepalivedSource,
   type Statement,
   scriptWordsOf,
-} from '@raftwall/daemon/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 import { conntrackdLockFile } from '../conntrackd.ts';
 import type { Machine } from '../machine.ts';
 import { type Effect, effect } from './effects.ts';

@@ -3,7 +3,7 @@ import {
   placeText,
   type Statement,
   visible,
-} from '@raftwall/daemon/keepalived-conf';
+} from '@raftwall/keepalived/conf';
 import { CommandError } from '../../errors.ts';
 import { conntrackdSections } from '../conntrackd.ts';
 import type { Machine } from '../machine.ts';

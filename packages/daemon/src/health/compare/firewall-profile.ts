@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import type { VirtualAddress } from '@raftwall/keepalived/internal';
+import type { VirtualAddress } from '@raftwall/keepalived/conf';
 import { hasRouted } from '@raftwall/netlink';
 import { tablesOf } from '../../rules/rule-lines.ts';
 import type { RulesetWatch } from '../../rules/ruleset-watch.ts';

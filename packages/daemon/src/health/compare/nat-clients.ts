@@ -1,5 +1,4 @@
-import type { NodeStatus } from '@raftwall/replicator';
-import { forwardingStandbys } from '@raftwall/replicator/internal';
+import { forwardingStandbys, type NodeStatus } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
 import {
   type AddressSpan,

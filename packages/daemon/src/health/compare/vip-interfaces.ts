@@ -1,4 +1,4 @@
-import type { VirtualAddress } from '@raftwall/keepalived/internal';
+import type { VirtualAddress } from '@raftwall/keepalived/conf';
 import { listText, type Problem, plainText, problem } from '@raftwall/replicator';
 import type { Tables } from '../../rules/rule-lines.ts';
 import type { Profiles, Texts } from './profile.ts';

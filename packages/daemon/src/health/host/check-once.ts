@@ -1,4 +1,4 @@
-import type { KeepalivedConf } from '@raftwall/keepalived/internal';
+import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import type { NodeStatus } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
 import { configWarnings } from '../../config/warnings.ts';

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { KeepalivedConf } from '@raftwall/keepalived/internal';
+import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import type { NodeStatus } from '@raftwall/replicator';
 import { offLoop } from '../../config/config-thread.ts';
 import type { DaemonConfig, VrrpOptions } from '../../config/options.ts';

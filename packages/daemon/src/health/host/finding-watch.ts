@@ -1,5 +1,5 @@
 import { type HealthCode, type Problem, problem } from '@raftwall/replicator';
-import { rowOf } from '@raftwall/replicator/internal/health';
+import { rowOf } from '@raftwall/replicator/health';
 import type { Logger } from '../../runtime/logger.ts';
 import type { CheckInputs, ContinuousChecks } from './continuous-checks.ts';
 import type { Finding } from './finding.ts';

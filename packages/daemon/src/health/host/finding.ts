@@ -1,5 +1,5 @@
 import type { Problem } from '@raftwall/replicator';
-import { type HealthCode, problemKinds, rowOf } from '@raftwall/replicator/internal/health';
+import { type HealthCode, problemKinds, rowOf } from '@raftwall/replicator/health';
 
 /** How bad it is: an `error` loses flows or stops replication, a `warning` may, `ok` was looked at and is right. */
 export type Severity = 'ok' | 'warning' | 'error';

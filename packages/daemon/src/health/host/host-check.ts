@@ -1,4 +1,4 @@
-import type { KeepalivedConf } from '@raftwall/keepalived/internal';
+import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import type { DaemonConfig, VrrpOptions } from '../../config/options.ts';
 import type { ConfigWarning } from '../../config/warning-text.ts';
 import type { RulesetTexts } from '../../rules/ruleset-digest.ts';

@@ -1,4 +1,4 @@
-import type { KeepalivedConf } from '@raftwall/keepalived/internal';
+import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import type { NodeStatus } from '@raftwall/replicator';
 import type { DaemonConfig, VrrpOptions } from '../../config/options.ts';
 

@@ -9,7 +9,7 @@ import {
   type Tracker,
   type TrackFile,
   type VrrpInstance,
-} from '@raftwall/keepalived/internal';
+} from '@raftwall/keepalived/conf';
 import type { DaemonConfig, VrrpOptions } from '../../config/index.ts';
 import { type Finding, failed, ok, orOk } from '../host/finding.ts';
 import { timerChecks } from './keepalived-timer-checks.ts';

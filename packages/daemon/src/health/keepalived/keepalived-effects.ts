@@ -1,5 +1,5 @@
 import type { KeepalivedProcess, TrackFile } from '@raftwall/keepalived';
-import { opensTrackFile, type VrrpScript } from '@raftwall/keepalived/internal';
+import { opensTrackFile, type VrrpScript } from '@raftwall/keepalived/conf';
 import type { FileAccessCounter } from '@raftwall/netlink';
 
 export interface KeepalivedEffectsDependencies {

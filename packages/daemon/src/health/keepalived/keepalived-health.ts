@@ -1,5 +1,5 @@
 import type { KeepalivedProcess, VrrpFifo } from '@raftwall/keepalived';
-import type { PriorityRule } from '@raftwall/keepalived/internal';
+import type { PriorityRule } from '@raftwall/keepalived/conf';
 import { type Problem, problem } from '@raftwall/replicator';
 import type { KeepalivedEffects } from './keepalived-effects.ts';
 

@@ -1,4 +1,4 @@
-import type { KeepalivedConf } from '@raftwall/keepalived/internal';
+import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import { type Finding, failed } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 

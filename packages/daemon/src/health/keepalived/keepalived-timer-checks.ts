@@ -1,4 +1,4 @@
-import type { KeepalivedConf, VrrpInstance } from '@raftwall/keepalived/internal';
+import type { KeepalivedConf, VrrpInstance } from '@raftwall/keepalived/conf';
 import {
   ADVERT_INTERVAL_MS_DEFAULT,
   type DaemonConfig,

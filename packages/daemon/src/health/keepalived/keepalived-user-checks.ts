@@ -1,9 +1,5 @@
 import { dirname } from 'node:path';
-import {
-  type KeepalivedConf,
-  scriptsReading,
-  type VrrpScript,
-} from '@raftwall/keepalived/internal';
+import { type KeepalivedConf, scriptsReading, type VrrpScript } from '@raftwall/keepalived/conf';
 import type { VrrpOptions } from '../../config/index.ts';
 import { type Finding, failed, ok } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';

@@ -2,12 +2,12 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { VirtualAddress } from '@raftwall/keepalived/internal';
 import {
   KeepalivedConfError,
   priorityRuleOf,
   readKeepalivedSource,
-} from '@raftwall/keepalived/internal';
+  type VirtualAddress,
+} from '@raftwall/keepalived/conf';
 import type { NodeStatus, Problem } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
 import { joinMarkerName } from '../../config/state-names.ts';

@@ -1,5 +1,4 @@
-import type { PeerDocuments } from '@raftwall/replicator';
-import { Turns } from '@raftwall/replicator/internal';
+import { type PeerDocuments, Turns } from '@raftwall/replicator';
 import type { EntryLookup } from '../../kernel/entry-lookup.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import type { Logger } from '../../runtime/logger.ts';

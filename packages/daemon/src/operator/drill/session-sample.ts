@@ -1,7 +1,7 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { type ConntrackEntry, formatAddress } from '@raftwall/netlink';
 import { AF_INET, Protocol } from '@raftwall/netlink/constants';
-import { isEstablishedTcp } from '@raftwall/replicator/internal';
+import { isEstablishedTcp } from '@raftwall/replicator';
 import type { SessionCounts } from './session-history.ts';
 import type { LiveSession } from './watched-session.ts';
 

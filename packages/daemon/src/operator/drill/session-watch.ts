@@ -1,5 +1,4 @@
-import type { DrillTraffic } from '@raftwall/replicator';
-import type { MoveState, TrafficWatch } from '@raftwall/replicator/internal';
+import type { DrillTraffic, MoveState, TrafficWatch } from '@raftwall/replicator';
 import { messageOf } from '../../runtime/failure-text.ts';
 import { Judgement } from './judgement.ts';
 import type { SessionCounts } from './session-history.ts';

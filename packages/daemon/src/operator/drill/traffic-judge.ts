@@ -1,8 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FlowFields } from '@raftwall/flow-table';
-import type { PeerDocuments, Replicator, Witness } from '@raftwall/replicator';
-import type { TrafficWatch } from '@raftwall/replicator/internal';
+import type { PeerDocuments, Replicator, TrafficWatch, Witness } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
 import type { HostKernel } from '../../kernel/host-kernel.ts';
 import type { Logger } from '../../runtime/logger.ts';

@@ -1,5 +1,10 @@
-import type { Explanation, FlowExplanation } from '@raftwall/admin-api/client';
-import { isUncertain, pathText, survivalText } from '@raftwall/admin-api/internal/client';
+import {
+  type Explanation,
+  type FlowExplanation,
+  isUncertain,
+  pathText,
+  survivalText,
+} from '@raftwall/admin-api/client';
 import { element, sign, withCode, wrappable } from '../common/dom.ts';
 import { countText, endText, listText, remainingText } from '../common/format.ts';
 import { translationText } from './translation.ts';

@@ -1,5 +1,4 @@
-import type { FlowQuery } from '@raftwall/admin-api/client';
-import { stateNames } from '@raftwall/admin-api/internal/client';
+import { type FlowQuery, stateNames } from '@raftwall/admin-api/client';
 
 /** What was typed into the filter: a query, or what is wrong with it. */
 export type ParsedFilter =

@@ -1,5 +1,4 @@
-import type { Coverage, NodeStatus } from '@raftwall/admin-api/client';
-import { isShareCertain } from '@raftwall/admin-api/internal/client';
+import { type Coverage, isShareCertain, type NodeStatus } from '@raftwall/admin-api/client';
 import { countText, percentText, pluralText } from '../common/format.ts';
 import type { Tone } from '../common/tone.ts';
 

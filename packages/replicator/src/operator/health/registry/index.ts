@@ -1,4 +1,4 @@
-// The registry alone, for raftwall's own packages. It loads nothing else. These names may change in any release.
+// The registry alone. It loads nothing else.
 
 export { unintendedReasons } from './flow-kinds.ts';
 export { type HealthCode, problemKinds, rowOf } from './problems.ts';
