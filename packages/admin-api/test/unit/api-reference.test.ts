@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { apiReference } from '../../docgen/api-reference.ts';
 import { PROBLEM_KINDS } from '../../src/problem.ts';
 import { apiUnderTest } from '../contract/api-under-test.ts';
-import { apiReference } from '../fixtures/api-reference.ts';
 
 it('the reference page is what the code generates', async () => {
   const { app } = await apiUnderTest();

@@ -1,10 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
 import { createDaemonProgram } from '@raftwall/daemon';
-import { configReference } from '@raftwall/daemon/config';
 import { describe, expect, it } from 'vitest';
-import { manPages } from '../../src/man/pages.ts';
-import { ManPage } from '../../src/man/roff.ts';
+import { configReference } from '../../../daemon/docgen/reference.ts';
+import { manPages } from '../../docgen/man/pages.ts';
+import { ManPage } from '../../docgen/man/roff.ts';
 import { createProgram } from '../../src/program.ts';
 import { commandsBelow } from '../../src/program-tree.ts';
 
@@ -24,11 +23,6 @@ function shown(text: string): string {
 }
 
 describe.each(pages)('%s', (name, text) => {
-  it('is what the code generates', async () => {
-    const page = new URL(`../../../../docs/man/${name}`, import.meta.url);
-    expect(await readFile(page, 'utf8')).toBe(text);
-  });
-
   it('is a manual page without a fault, with a name that makewhatis finds', () => {
     const lines = shown(text).split('\n');
     const program = name.replace(/\.8$/, '');

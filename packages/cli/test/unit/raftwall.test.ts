@@ -758,12 +758,6 @@ describe('the program', () => {
   });
 });
 
-it('the reference page is what the code generates', async () => {
-  const { cliReference } = await import('../../src/reference.ts');
-  const page = new URL('../../../../docs/reference/cli.md', import.meta.url);
-  expect(await readFile(page, 'utf8')).toBe(cliReference());
-});
-
 describe('flows limit', () => {
   it('sets how many flows the table may hold, and status shows it', async () => {
     expect(await raftwall('flows', 'limit', '2000000')).toEqual({

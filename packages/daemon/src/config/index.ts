@@ -15,7 +15,6 @@ export {
   parsePrefix,
 } from './ip.ts';
 export * from './options.ts';
-export { configReference } from './reference.ts';
 export { withSettingsCopy } from './settings-copy.ts';
 export { decodeText, readTextFile } from './text-file.ts';
 export { ADVERT_INTERVAL_MS_DEFAULT } from './vrrp-options.ts';

@@ -1,11 +1,9 @@
-import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
+import { configReference, EXAMPLE_CONFIG } from '../../docgen/reference.ts';
 import { parseConfig } from '../../src/config/config-file.ts';
-import { configReference, EXAMPLE_CONFIG } from '../../src/config/reference.ts';
 
 it('the reference page is what the code generates', async () => {
-  const page = new URL('../../../../docs/reference/config.md', import.meta.url);
-  expect(await readFile(page, 'utf8')).toBe(configReference());
+  await expect(configReference()).toMatchFileSnapshot('../../../../docs/reference/config.md');
 });
 
 it('the example of the reference page is valid', () => {

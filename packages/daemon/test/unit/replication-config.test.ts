@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import { EXAMPLE_CONFIG } from '../../docgen/reference.ts';
 import { parseConfig } from '../../src/config/index.ts';
-import { EXAMPLE_CONFIG } from '../../src/config/reference.ts';
 import { writtenConfig } from '../../src/config/written-config.ts';
 import { queueSelectors } from '../../src/host/queue-selectors.ts';
 import { replicationOptions } from '../../src/part-options.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { EXAMPLE_CONFIG } from '../../docgen/reference.ts';
 import { parseConfig } from '../../src/config/index.ts';
-import { EXAMPLE_CONFIG } from '../../src/config/reference.ts';
 
 const routingOf = (section: string) =>
   parseConfig(`${EXAMPLE_CONFIG}routing: ${section}`, 'raftwall.yaml').config.routing;

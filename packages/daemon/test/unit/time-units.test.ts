@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { configReference, EXAMPLE_CONFIG } from '../../docgen/reference.ts';
 import { parseConfig } from '../../src/config/config-file.ts';
-import { configReference, EXAMPLE_CONFIG } from '../../src/config/reference.ts';
 import { parseSettingsFile } from '../../src/config/settings-file.ts';
 
 const section = (value: string): string => `kernel: { restoreWithinSeconds: ${value} }\n`;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { alertKinds } from '../../src/operator/health/alerts/alert-kinds.ts';
-import { withProblemAlerts } from '../../src/operator/health/alerts/alert-rules.ts';
+import { alertKinds } from '../../docgen/alert-kinds.ts';
+import { withProblemAlerts } from '../../docgen/alert-rules.ts';
 import { problemKinds } from '../../src/operator/health/registry/problems.ts';
 
 it('the alerts for problems are those of the registry', async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { troubleshootingPage } from '../../docgen/troubleshooting.ts';
 import { problemKinds } from '../../src/operator/health/registry/problems.ts';
-import { troubleshootingPage } from '../../src/operator/health/registry/troubleshooting.ts';
 
 it('the troubleshooting page is that of the registry', async () => {
   await expect(troubleshootingPage()).toMatchFileSnapshot(

@@ -1,8 +1,9 @@
 import { Command, type Option } from 'commander';
-import { addGlobalOptions } from '../global-options.ts';
-import { createProgram } from '../program.ts';
-import { commandsBelow, ownOptions } from '../program-tree.ts';
-import { createVerbProgram } from '../verb-program.ts';
+import { addGlobalOptions } from '../../src/global-options.ts';
+import { createProgram } from '../../src/program.ts';
+import { commandsBelow } from '../../src/program-tree.ts';
+import { createVerbProgram } from '../../src/verb-program.ts';
+import { ownOptions } from '../own-options.ts';
 import { ManPage } from './roff.ts';
 
 /** Both programs are the administrator's. */

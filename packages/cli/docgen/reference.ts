@@ -1,7 +1,8 @@
 import type { Command, Option } from 'commander';
-import { createProgram } from './program.ts';
-import { commandsBelow, ownOptions } from './program-tree.ts';
-import { createVerbProgram } from './verb-program.ts';
+import { createProgram } from '../src/program.ts';
+import { commandsBelow } from '../src/program-tree.ts';
+import { createVerbProgram } from '../src/verb-program.ts';
+import { ownOptions } from './own-options.ts';
 
 const HEAD = `# Command line of raftwall
 

@@ -1,7 +1,7 @@
-import { FILE_BYTES_MAX } from './config-file.ts';
-import { configFields } from './draft.ts';
-import type { Field } from './field.ts';
-import { ALIAS_VALUES_MAX } from './yaml-document.ts';
+import { FILE_BYTES_MAX } from '../src/config/config-file.ts';
+import { configFields } from '../src/config/draft.ts';
+import type { Field } from '../src/config/field.ts';
+import { ALIAS_VALUES_MAX } from '../src/config/yaml-document.ts';
 
 const HEAD = `# Configuration of raftwalld
 
