@@ -1,3 +1,2 @@
-export { EXIT, type ExitCode } from './exit-codes.ts';
-export { type Environment, main } from './main.ts';
-export { processTerminal, type Terminal } from './terminal.ts';
+export { main } from './main.ts';
+export { processTerminal } from './terminal.ts';

@@ -1,4 +1,2 @@
-export * from './config/index.ts';
-export { main } from './main.ts';
+// The bundles find this package's directory by this entry point.
 export { createDaemonProgram } from './program.ts';
-export { EXIT, type ExitCode } from './runtime/exit-codes.ts';

@@ -8,15 +8,8 @@ export {
 } from './checkpoint/checkpoint.ts';
 export type { CheckpointPosition } from './checkpoint/checkpoint-position.ts';
 export { packFlowTable, unpackFlowTable } from './checkpoint/flow-snapshot.ts';
-export { invertL4 } from './codec/flow-payload.ts';
 export { OperationCells } from './codec/operation-cells.ts';
-export {
-  OPERATION_BYTES_MAX,
-  OPERATION_FORMAT_VERSION,
-  OPERATION_FORMAT_VERSION_EXPECTATIONS,
-  OPERATION_HEADER_BYTES,
-  OperationKind,
-} from './codec/operation-codec.ts';
+export { OPERATION_FORMAT_VERSION_EXPECTATIONS, OperationKind } from './codec/operation-codec.ts';
 export { OperationReader } from './codec/operation-reader.ts';
 export { OperationWriter } from './codec/operation-writer.ts';
 export { DigestHash } from './digest/digest-hash.ts';
@@ -49,16 +42,7 @@ export {
   type FlowKeyFields,
   type SequenceAdjust,
 } from './record/flow-fields.ts';
-export {
-  FAMILY_IPV4,
-  FAMILY_IPV6,
-  FLOW_KEY_BYTES_IPV4,
-  FLOW_KEY_BYTES_IPV6,
-  FLOW_KEY_BYTES_MAX,
-  flowKeyLength,
-  readFlowKey,
-  writeFlowKey,
-} from './record/flow-key.ts';
+export { FLOW_KEY_BYTES_MAX, readFlowKey, writeFlowKey } from './record/flow-key.ts';
 export { FlowKeyProbe, PROBE_WORDS_MAX } from './record/flow-key-probe.ts';
 export { FlowRecord } from './record/flow-record.ts';
 export { WordHash } from './record/word-hash.ts';

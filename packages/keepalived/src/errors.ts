@@ -1,17 +1,14 @@
 /** Codes of this package's errors; they are stable and appear in logs. */
-export type KeepalivedErrorCode =
-  | 'RAFTWALL_VRRP_OPTIONS'
-  | 'RAFTWALL_VRRP_FIFO'
-  | 'RAFTWALL_TRACK_FILE';
+type KeepalivedErrorCode = 'RAFTWALL_VRRP_OPTIONS' | 'RAFTWALL_VRRP_FIFO' | 'RAFTWALL_TRACK_FILE';
 
 /** What an error is about, for logs. */
-export interface KeepalivedErrorMetadata {
+interface KeepalivedErrorMetadata {
   readonly path?: string;
   readonly option?: string;
 }
 
 /** Base of this package's errors. */
-export abstract class KeepalivedError extends Error {
+abstract class KeepalivedError extends Error {
   readonly code: KeepalivedErrorCode;
   readonly metadata: KeepalivedErrorMetadata;
 

@@ -4,7 +4,7 @@ import { isPlainWord, type KeepalivedTextKind, keepalivedTextRule } from './conf
 import { fastFailover } from './fast-failover.ts';
 
 /** `vrrp.mode` of raftwalld. */
-export type KeepalivedMode = 'follow' | 'lead' | 'strict';
+type KeepalivedMode = 'follow' | 'lead' | 'strict';
 
 /** A virtual address and where it belongs on this machine. */
 export interface PlacedAddress {

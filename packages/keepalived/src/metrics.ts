@@ -1,5 +1,5 @@
 /** A counter that only grows; a subset of what metric libraries offer. */
-export interface Counter {
+interface Counter {
   inc(by?: number): void;
 }
 

@@ -31,8 +31,8 @@ export interface VrrpFifoOptions {
   readonly checkMs?: number;
 }
 
-export const vrrpFollowerDefaults = Object.freeze({ virtualAddresses: [], settleMs: 500 });
-export const vrrpFifoDefaults = Object.freeze({ checkMs: 1000 });
+const vrrpFollowerDefaults = Object.freeze({ virtualAddresses: [], settleMs: 500 });
+const vrrpFifoDefaults = Object.freeze({ checkMs: 1000 });
 
 /** @throws {VrrpOptionsError} If a value is not allowed. */
 export function checkFollowerOptions(options: VrrpFollowerOptions): Required<VrrpFollowerOptions> {

@@ -1,5 +1,5 @@
 /** What a FIFO line is about. */
-export type VrrpSubject = 'INSTANCE' | 'GROUP';
+type VrrpSubject = 'INSTANCE' | 'GROUP';
 
 /** The words that keepalived writes. Those with an underscore are notices. Of a changed priority it says `BACKUP_PRIORITY` also in
  * FAULT, and at a reload in MASTER (keepalived#2631, and so does 2.2.7): that says nothing of the state. */

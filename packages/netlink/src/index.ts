@@ -21,8 +21,7 @@ export {
   type ExpectingFlow,
 } from './conntrack/conntrack-expectation.ts';
 export { CtGroup } from './conntrack/ctnetlink-protocol.ts';
-export { inverseL4, l4Shape } from './conntrack/l4-word.ts';
-export { Nat, natOf } from './conntrack/nat-mapping.ts';
+export { inverseL4 } from './conntrack/l4-word.ts';
 export {
   type EventFilterOptions,
   eventFilter,
@@ -50,17 +49,13 @@ export { type ConntrackSetting, ConntrackSysctls } from './host/sysctl.ts';
 export { TrackingProbe } from './host/tracking-probe.ts';
 export { TrackingRules } from './host/tracking-rules.ts';
 export type { NetlinkCounter, NetlinkErrnoCounter, NetlinkMetrics } from './metrics.ts';
-export {
-  type CommandBatchOptions,
-  type CommandChannelOptions,
-  commandBatchDefaults,
-  commandChannelDefaults,
-  type DumperOptions,
-  dumperDefaults,
-  type EventListenerOptions,
-  eventListenerDefaults,
+export type {
+  CommandBatchOptions,
+  CommandChannelOptions,
+  DumperOptions,
+  EventListenerOptions,
 } from './options.ts';
-export { type Pace, pauseMs } from './pace.ts';
+export type { Pace } from './pace.ts';
 export { deleteTable } from './queue/nft-transaction.ts';
 export { PacketQueue, type QueuedPacket } from './queue/packet-queue.ts';
 export { QueueRules } from './queue/queue-rules.ts';
@@ -82,7 +77,7 @@ export { FrameSocket } from './socket/frame-socket.ts';
 export { formatAddress } from './socket/ip-address.ts';
 export { releaseFreeMemory } from './socket/libc.ts';
 export { withNamespace } from './socket/namespace.ts';
-export { NETLINK_NETFILTER, NETLINK_ROUTE } from './socket/netlink-protocol.ts';
+export { NETLINK_NETFILTER } from './socket/netlink-protocol.ts';
 export { NetlinkSocket, type NetlinkSocketOptions } from './socket/netlink-socket.ts';
 export { limitTcpSegments } from './socket/tcp-segments.ts';
 export { duplicateDescriptor, setTcpUserTimeout } from './socket/tcp-socket.ts';

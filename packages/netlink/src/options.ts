@@ -62,7 +62,7 @@ export interface CommandChannelOptions {
   readonly receiveBufferBytes: number;
 }
 
-export const commandChannelDefaults: CommandChannelOptions = Object.freeze({
+const commandChannelDefaults: CommandChannelOptions = Object.freeze({
   namespace: undefined,
   batchMessagesMax: 256,
   queueBatches: 8,
@@ -77,7 +77,7 @@ export interface DumperOptions {
   readonly sliceMs: number;
 }
 
-export const dumperDefaults: DumperOptions = Object.freeze({
+const dumperDefaults: DumperOptions = Object.freeze({
   namespace: undefined,
   ringSlots: 32,
   sliceMs: 1.5,

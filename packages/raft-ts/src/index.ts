@@ -51,7 +51,6 @@ export type { ReadPolicy } from './node/requests.ts';
 export type { MemberStatus, RaftStatus } from './node/status.ts';
 export { SystemClock } from './node/system-clock.ts';
 export {
-  defaultLimits,
   type LimitOptions,
   type RaftNodeOptions,
   type TimingOptions,

@@ -46,7 +46,7 @@ export interface LimitOptions {
 }
 
 /** The limits that hold where no others are given. */
-export const defaultLimits: LimitOptions = Object.freeze({
+const defaultLimits: LimitOptions = Object.freeze({
   appendBytesMax: 256 * 1024,
   inflightMessagesMax: 256,
   inflightBytesMax: 8 * 1024 * 1024,

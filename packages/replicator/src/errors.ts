@@ -1,5 +1,5 @@
 /** Base of every error that this package throws: a stable `code`, what it is about, and the cause. */
-export class ReplicatorError extends Error {
+class ReplicatorError extends Error {
   readonly code: string;
   readonly metadata: Readonly<Record<string, string | number>>;
 

@@ -1,16 +1,13 @@
-export { protocolNames, stateNames } from '@raftwall/netlink/constants';
 export { bucketOf, bucketSeed } from './cluster/steering/buckets.ts';
 export { FrameKind, frameFields, steeringEtherType } from './cluster/steering/frames.ts';
 export * from './cluster/steering/port.ts';
 export * from './errors.ts';
 export { parseAddress } from './flows/address.ts';
 export type { FilterOptions } from './flows/domain.ts';
-export { GroupSelectors } from './flows/group-selectors.ts';
 export { prepareRules } from './flows/replication-rules.ts';
 export {
   Checkpointer,
   type CheckpointerOptions,
-  type CheckpointStore,
   checkpointerDefaults,
 } from './log/checkpointer.ts';
 export { ClusterState } from './log/cluster-state.ts';
@@ -21,7 +18,7 @@ export { ReplicatedStateMachine } from './log/state-machine.ts';
 export { allBuckets, bucketCount } from './log/steering-map.ts';
 export { isTokenRecord, type TokenRecord, TokenTable, tokenRecordsMax } from './log/token-table.ts';
 export { ReplicatorCounters } from './metrics.ts';
-export type { GroupPorts, ReplicatorDependencies } from './node/dependencies.ts';
+export type { GroupPorts } from './node/dependencies.ts';
 export { Replicator, Witness, type WitnessOptions } from './node/replicator.ts';
 export { Admin, type AdminOptions } from './operator/admin/admin.ts';
 export type { FlowProbe, MoveState, TrafficWatch } from './operator/admin/drill.ts';
@@ -29,7 +26,7 @@ export { explainLimits } from './operator/admin/explainer.ts';
 export { HealthWatch } from './operator/admin/health-watch.ts';
 export { PeerDocuments } from './operator/admin/peer-documents.ts';
 export { SharedLog } from './operator/admin/shared-log.ts';
-export type { Comparison, HealthSources } from './operator/admin/status-board.ts';
+export type { Comparison } from './operator/admin/status-board.ts';
 export { TokenLog } from './operator/admin/token-log.ts';
 export { forwardingStandbys } from './operator/health/facts/traffic.ts';
 export { alarmKey } from './operator/health/judge/alarms.ts';
@@ -39,7 +36,7 @@ export { plainText } from './operator/health/report.ts';
 export { listText } from './operator/health/summary.ts';
 export type * from './operator/views/admin-port.ts';
 export type * from './operator/views/coverage.ts';
-export { compileQuery, viewFlow } from './operator/views/flow-view.ts';
+export { compileQuery } from './operator/views/flow-view.ts';
 export type * from './operator/views/health.ts';
 export {
   type LossReason,
@@ -60,7 +57,6 @@ export type {
   RouteResult,
   TakeoverAdditions,
 } from './reach/network.ts';
-export { heirs } from './role/heirs.ts';
 export { policyOf } from './role/modes/policies.ts';
 export { TrackAge } from './role/rank.ts';
 export { Turns } from './tasks.ts';

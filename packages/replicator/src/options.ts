@@ -20,7 +20,7 @@ export interface DomainOptions {
 export type Admit = 'replied' | 'assured' | 'all';
 
 /** What a delete by another program on the active node means (rule K16). */
-export type ForeignDeletesOption = 'replicate' | 'restore';
+type ForeignDeletesOption = 'replicate' | 'restore';
 
 /** A mark matches if it equals `value` in the bits of `mask`. */
 export interface MarkMatch {
@@ -317,7 +317,7 @@ export interface GroupOptions {
 }
 
 /** A flow is selected that is in one of these zones and has one of these prefixes in either tuple; an empty list selects every one. */
-export interface GroupSelector {
+interface GroupSelector {
   readonly zones: readonly number[];
   readonly prefixes: readonly string[];
 }

@@ -14,13 +14,11 @@ export type {
   FlowQuery,
   FlowView,
   Health,
-  KernelStatus,
   MemberChange,
   MemberStatus,
   NodeEvent,
   NodeStatus,
   Problem as HealthProblem,
-  SurveyNodeReport,
   SurveyReport,
   TupleView,
   VerifyReport,
@@ -34,7 +32,7 @@ export type {
 } from '../cluster-ports.ts';
 export type { ProblemCode } from '../problem.ts';
 export type * from '../timeline-port.ts';
-export type { ApiToken, ApiTokenDelivery, ApiTokenView, JoinTokenView } from '../token-port.ts';
+export type { ApiToken, ApiTokenDelivery } from '../token-port.ts';
 export {
   AdminClient,
   type ChangeQuery,

@@ -3,7 +3,7 @@ import { type Endpoint, endpoint } from './net-fields.ts';
 import { absolutePath } from './scalar-fields.ts';
 
 /** Certificate of the API; with `ca`, clients must show a certificate of that authority. Absolute paths. */
-export interface ApiTlsFiles {
+interface ApiTlsFiles {
   readonly cert: string;
   readonly key: string;
   readonly ca: string | null;

@@ -15,7 +15,7 @@ export interface TimingProfile {
 }
 
 /** One of the first voters. */
-export interface MemberOption {
+interface MemberOption {
   readonly id: string;
   readonly address: Endpoint;
   readonly backupAddresses?: readonly Endpoint[];

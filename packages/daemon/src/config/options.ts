@@ -11,31 +11,9 @@ import type { SetOption } from './set-options.ts';
 import type { SteeringOptions } from './steering-options.ts';
 import type { VrrpOptions } from './vrrp-options.ts';
 
-export type { ApiOptions, ApiTlsFiles } from './api-options.ts';
-export type { CaptureFilter, CaptureOptions } from './capture-options.ts';
-export type {
-  ClusterOptions,
-  MemberOption,
-  TimingName,
-  TimingProfile,
-} from './cluster-options.ts';
-export type { KernelOptions } from './kernel-options.ts';
-export type { Endpoint } from './net-fields.ts';
-export type {
-  LogLevel,
-  LogOptions,
-  NodeOptions,
-  PeersOptions,
-  TlsFiles,
-} from './node-options.ts';
-export type { VirtualAddressPlacement } from './virtual-address.ts';
-export type {
-  GroupSelector,
-  TrafficGroupOptions,
-  VrrpInstanceOption,
-  VrrpMode,
-  VrrpOptions,
-} from './vrrp-options.ts';
+export type { ApiOptions } from './api-options.ts';
+export type { LogLevel } from './node-options.ts';
+export type { TrafficGroupOptions, VrrpInstanceOption, VrrpOptions } from './vrrp-options.ts';
 
 /** The whole configuration of one daemon: validated, complete with defaults, deeply frozen. */
 export interface DaemonConfig {

@@ -4,7 +4,7 @@ import { absolutePath, flag, identifier, integer, oneOf, vrrpName } from './scal
 import { bareAddresses, virtualAddress } from './virtual-address.ts';
 
 /** Who decides where the virtual address is (design, section 7). */
-export type VrrpMode = 'follow' | 'lead' | 'strict';
+type VrrpMode = 'follow' | 'lead' | 'strict';
 
 /** What keepalived calls the thing that moves: a `vrrp_sync_group` or a `vrrp_instance`. */
 export interface VrrpInstanceOption {

@@ -15,14 +15,14 @@ import type { FlowKeyFields } from './flow-fields.ts';
  *     8     20     4|16   destination address
  *     12    36     4      L4 word, see FlowFields
  */
-export const FLOW_KEY_BYTES_IPV4 = 16;
-export const FLOW_KEY_BYTES_IPV6 = 40;
+const FLOW_KEY_BYTES_IPV4 = 16;
+const FLOW_KEY_BYTES_IPV6 = 40;
 /** The longest packed key: what a buffer has room for. */
 /** Room for a packed key of either family. */
 export const FLOW_KEY_BYTES_MAX = 40;
 
 export const FAMILY_IPV4 = AF_INET;
-export const FAMILY_IPV6 = AF_INET6;
+const FAMILY_IPV6 = AF_INET6;
 
 /** Bytes of an address of the family: 4, 16, or 0 for an unknown family. */
 export function addressLength(family: number): number {

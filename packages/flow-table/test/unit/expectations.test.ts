@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { OPERATION_BYTES_MAX, OPERATION_FORMAT_VERSION } from '../../src/codec/operation-codec.ts';
 import {
   ExpectationRecord,
   ExpectationTable,
@@ -7,8 +8,6 @@ import {
   FlowCodecError,
   FlowTable,
   FlowValueError,
-  OPERATION_BYTES_MAX,
-  OPERATION_FORMAT_VERSION,
   OPERATION_FORMAT_VERSION_EXPECTATIONS,
   OperationKind,
   OperationReader,

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { repetitions } from '../../../raft-ts/test/size.ts';
+import { OPERATION_BYTES_MAX } from '../../src/codec/operation-codec.ts';
 import {
   FlowAttribute,
   FlowCodecError,
   FlowCodecVersionError,
   FlowRecord,
   FlowValueError,
-  OPERATION_BYTES_MAX,
   OperationKind,
   OperationLimitError,
   OperationReader,

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { VrrpFollower, type VrrpLine, type VrrpState } from '../../src/index.ts';
+import { VrrpFollower, type VrrpLine } from '../../src/index.ts';
+import type { VrrpState } from '../../src/vrrp-follower.ts';
 import { VIPS, type VrrpNode, VrrpPair } from '../support/vrrp-pair.ts';
 
 let pair: VrrpPair;

@@ -3,13 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import {
-  parseVrrpLine,
-  TrackFile,
-  VrrpFollower,
-  type VrrpLine,
-  type VrrpName,
-} from '../../src/index.ts';
+import { TrackFile, VrrpFollower, type VrrpLine, type VrrpName } from '../../src/index.ts';
+import { parseVrrpLine } from '../../src/vrrp-line.ts';
 
 const VIP = '192.168.0.100';
 const SETTLE_MS = 500;

@@ -15,7 +15,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { VrrpFifo, VrrpFifoError, type VrrpLine } from '../../src/index.ts';
+import { VrrpFifoError } from '../../src/errors.ts';
+import { VrrpFifo, type VrrpLine } from '../../src/index.ts';
 
 let directory: string;
 let fifo: VrrpFifo;

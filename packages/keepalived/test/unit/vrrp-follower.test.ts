@@ -1,12 +1,9 @@
 import { EventEmitter } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import {
-  parseVrrpLine,
-  VrrpFollower,
-  type VrrpFollowerOptions,
-  type VrrpLevel,
-  type VrrpLine,
-} from '../../src/index.ts';
+import { VrrpFollower, type VrrpLine } from '../../src/index.ts';
+import type { VrrpFollowerOptions } from '../../src/options.ts';
+import type { VrrpLevel } from '../../src/vrrp-follower.ts';
+import { parseVrrpLine } from '../../src/vrrp-line.ts';
 
 const VIP = '192.168.0.100';
 const lines = new EventEmitter<{ line: [VrrpLine] }>();

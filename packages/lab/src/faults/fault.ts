@@ -6,7 +6,7 @@ import type { Firewall } from '../firewall.ts';
 export const OUTAGE_MS = 10_000;
 
 /** Where a fault happens. */
-export interface Scene {
+interface Scene {
   readonly cluster: Cluster;
   /** The firewall that it happens to. */
   readonly victim: Firewall;

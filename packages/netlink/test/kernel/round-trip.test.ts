@@ -5,11 +5,10 @@ import {
   ConntrackAttribute,
   ConntrackEntry,
   ConntrackStatus,
-  Nat,
-  natOf,
   Protocol,
 } from '@raftwall/netlink';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Nat, natOf } from '../../src/conntrack/nat-mapping.ts';
 import { l4, plain, setTuples } from '../support/entries.ts';
 import { Errno, KernelClient } from '../support/kernel-client.ts';
 import { TestNamespace } from '../support/namespace.ts';

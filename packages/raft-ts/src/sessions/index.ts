@@ -4,18 +4,12 @@ export {
   type ClientSessionOptions,
 } from './client-session.ts';
 export { SessionCommandRefusedError, SessionExpiredError, SessionTableError } from './errors.ts';
+export { encodeSessionCommand, type SessionCommand, type SessionId } from './session-command.ts';
 export {
-  decodeSessionCommand,
-  encodeSessionCommand,
-  type SessionCommand,
-  type SessionId,
-} from './session-command.ts';
-export {
-  defaultSessionOptions,
   type SavedSessions,
   type SessionDependencies,
   type SessionOptions,
   type SessionOutcome,
   SessionStateMachine,
 } from './session-state-machine.ts';
-export type { ResultCodec, SessionTableOptions } from './session-table.ts';
+export type { ResultCodec } from './session-table.ts';

@@ -15,12 +15,7 @@ export {
   type OpenMode,
 } from './file-system.ts';
 export type { SnapshotStoreMetrics, StorageMetrics } from './metrics.ts';
-export {
-  type FileSnapshotOptions,
-  type SegmentLogOptions,
-  type SegmentLogSettings,
-  segmentLogDefaults,
-} from './options.ts';
+export type { FileSnapshotOptions, SegmentLogOptions, SegmentLogSettings } from './options.ts';
 export {
   type RecoverDependencies,
   type RecoverOptions,

@@ -23,7 +23,7 @@ export interface SegmentLogOptions {
 }
 
 /** The options that hold where no others are given. */
-export const segmentLogDefaults = Object.freeze({
+const segmentLogDefaults = Object.freeze({
   segmentBytes: 64 * 1024 * 1024,
   cacheBytesMax: 4 * 1024 * 1024,
   positionIntervalMs: 500,

@@ -13,13 +13,7 @@ export {
   type SnapshotSendFailure,
 } from './errors.ts';
 export type { TransportMetrics } from './metrics.ts';
-export {
-  defaultTransportLimits,
-  type FeatureLevels,
-  type TcpTransportOptions,
-  type TlsFiles,
-  type TransportLimits,
-} from './options.ts';
+export type { FeatureLevels, TcpTransportOptions, TlsFiles, TransportLimits } from './options.ts';
 export { isPeersFileDamaged } from './peers-file.ts';
 export type { LinkStatus } from './routes.ts';
 export type { ConnectedPeer, SideChannel, SideChannelState } from './side-channel.ts';

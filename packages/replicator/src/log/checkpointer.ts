@@ -2,7 +2,7 @@ import type { CheckpointPosition } from '@raftwall/flow-table';
 import type { Clock, Logger } from '../ports.ts';
 
 /** Where the table's durable form is written; `Checkpoint` of `@raftwall/flow-table`. */
-export interface CheckpointStore {
+interface CheckpointStore {
   /** @param mayPause Whether the round may take its time now. */
   write(position: CheckpointPosition, mayPause: () => boolean): Promise<unknown>;
   /** Forgets what is on disk: the table is about to be another one. */

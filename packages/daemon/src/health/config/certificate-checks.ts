@@ -1,9 +1,5 @@
-import {
-  certificateFiles,
-  type DaemonConfig,
-  TERM_REMEDY,
-  termTroubles,
-} from '../../config/index.ts';
+import { certificateFiles, TERM_REMEDY, termTroubles } from '../../config/certificate-terms.ts';
+import type { DaemonConfig } from '../../config/index.ts';
 import { type Finding, failed, orOk } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 

@@ -1,10 +1,6 @@
 import type { KeepalivedConf, VrrpInstance } from '@raftwall/keepalived/conf';
-import {
-  ADVERT_INTERVAL_MS_DEFAULT,
-  type DaemonConfig,
-  timingMisfit,
-  type VrrpOptions,
-} from '../../config/index.ts';
+import { type DaemonConfig, timingMisfit, type VrrpOptions } from '../../config/index.ts';
+import { ADVERT_INTERVAL_MS_DEFAULT } from '../../config/vrrp-options.ts';
 import { type Finding, failed, orOk } from '../host/finding.ts';
 
 /** VRRP version 2 counts adverts in whole seconds. */

@@ -1,4 +1,5 @@
-import { canonicalIp, type DaemonConfig, ignoringPrefix } from '../../config/index.ts';
+import { canonicalIp, type DaemonConfig } from '../../config/index.ts';
+import { ignoringPrefix } from '../../config/warnings.ts';
 import { type Finding, failed } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 

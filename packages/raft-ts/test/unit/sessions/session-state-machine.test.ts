@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { type Entry, EntryType } from '../../../src/core/types.ts';
 import { InvalidOptionError } from '../../../src/errors.ts';
 import {
-  decodeSessionCommand,
   encodeSessionCommand,
   type SessionCommand,
   SessionTableError,
 } from '../../../src/sessions/index.ts';
+import { decodeSessionCommand } from '../../../src/sessions/session-command.ts';
 import { Adder, metaOf, piecesOf, SnapshottingAdder, sessionMachine } from './session-machine.ts';
 
 function entry(index: number, command: SessionCommand): Entry {

@@ -92,7 +92,7 @@ export interface ActivationView {
 }
 
 /** Flows that one side lacks, has too many, and has otherwise than the other. */
-export interface DifferenceCounts {
+interface DifferenceCounts {
   readonly missing: number;
   readonly extra: number;
   readonly different: number;

@@ -84,7 +84,7 @@ export interface VrrpStatus {
 }
 
 /** Of the first traffic group where there are several. */
-export interface CaptureStatus {
+interface CaptureStatus {
   /** Sequence number of the newest batch proposed in the current epoch, 0 when none. */
   readonly lastProposed: number;
   /** Sequence number of the newest own batch applied, 0 when none. */
