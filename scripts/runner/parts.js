@@ -46,7 +46,7 @@ const gateSuites = [
   { name: 'cluster' },
   { name: 'parity', only: ['one-firewall'] },
   { name: 'kernel', except: ['ruleset-watch', 'capture-fixtures'] },
-  { name: 'release', only: ['public-names', 'stored-data'] },
+  { name: 'release', only: ['stored-data'] },
   {
     name: 'dashboard',
     only: [

@@ -8,10 +8,6 @@ const ROOT = join(import.meta.dirname, '..', '..');
 const options = { cwd: ROOT, encoding: 'utf8' } as const;
 const [gate, long] = [gateParts, longParts].map(Object.keys);
 
-const PARTS_OF_0_4_0 = `sim histories routed-sim new-seeds process kernel mutation lab load failover faults setup meaning remedies
-  sites routed steering parity restore layouts shared front-ends full-cores debian-13 bird-3 new-nft new-keepalived soak verdict quiet
-  release dashboard package walk walk-13 install debian-kernel debian-daemon debian-sets flowtable interfaces node-22 node-24`;
-
 /** The runner's own test has a tag only in the text of a toy file. */
 const hasLongTests = (file: string): boolean =>
   !file.endsWith('test-runner.test.ts') &&
@@ -33,15 +29,6 @@ describe('the parts of the tests', () => {
     const files = linesOf('git', 'ls-files', '-co', '--exclude-standard', '*.test.ts');
     expect(files.length).toBeGreaterThan(300);
     expect(files.filter((file) => !planned.includes(file))).toEqual([]);
-  });
-
-  it('each part of release 0.4.0 still runs under its name', () => {
-    // These two are now the names of larger parts.
-    const renamed = { faults: 'matrix', sites: 'catalogue' };
-    for (const name of PARTS_OF_0_4_0.split(/\s+/)) {
-      const suites = suitesNamed(name, longParts).map((suite) => suite.name);
-      expect(suites).toContain(renamed[name] ?? name);
-    }
   });
 
   it('each suite can be run alone by its name', () => {

@@ -43,7 +43,7 @@ export async function buildOlderTree(
   packages: readonly string[] = ['daemon', 'cli'],
 ): Promise<void> {
   const archive = join(directory, 'tree.tar');
-  const parts = ['packages', 'package.json', 'tsconfig.json', 'tsconfig.base.json'];
+  const parts = ['packages', 'docs', 'package.json', 'tsconfig.json', 'tsconfig.base.json'];
   await run('git', ['-C', ROOT, 'archive', '--output', archive, commit, ...parts]);
   await run('tar', ['-x', '-f', archive, '-C', directory]);
   linkModules(join(ROOT, 'node_modules'), join(directory, 'node_modules'));

@@ -1,9 +1,10 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'vitest';
+import { documentedNames } from '../../../../test/repository/documented-names.ts';
 import { buildOlderTree } from '../../src/index.ts';
-import { fixturesOf, releases } from './releases.ts';
+import { fixturesOf, type Release, releases } from './releases.ts';
 import { recordStoredData } from './stored/record-data.ts';
 
 // `npm run record-release`: builds each release that has no directory here from its commit, runs it, and records its data.
@@ -17,4 +18,15 @@ it.for(releases)('records release $version', async (release, { skip, onTestFinis
   await buildOlderTree(release.commit, tree);
   await recordStoredData(tree, fixtures);
   cpSync(fixtures, fixturesOf(release), { recursive: true });
+});
+
+it("records the names in the newest release's docs", async ({ onTestFinished }) => {
+  const newest = releases.at(-1)!;
+  const tree = mkdtempSync(join(tmpdir(), 'raftwall-release-'));
+  onTestFinished(() => rmSync(tree, { recursive: true }));
+  await buildOlderTree(newest.commit, tree);
+  const names = documentedNames(tree);
+  const fileOf = (release: Release): string => join(fixturesOf(release), 'documented-names.txt');
+  for (const release of releases) rmSync(fileOf(release), { force: true });
+  writeFileSync(fileOf(newest), names);
 });
