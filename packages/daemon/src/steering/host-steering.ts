@@ -151,7 +151,7 @@ export class HostSteering implements SteeringKernel {
     if (missing) return `there is no interface ${missing.name}`;
     const peers = [{ slot: 1, macs: this.links.map(({ mac }) => mac) }];
     const rules = { cookie: '1'.repeat(16), boot: 1, layout: 1, peers, sharedAddresses: [] };
-    const error = await tryRules(this.#inputsOf({ ...rules, hasHome: true }));
+    const error = await tryRules(this.#inputsOf(rules));
     return error && `the rules do not load: ${error}. ${rulesRemedy}`;
   }
 

@@ -56,7 +56,7 @@ const families = [
 
 /** The nftables rules that send a packet to the owner of its bucket (ADR 21). */
 export function rulesetOf(inputs: RulesetInputs): Ruleset {
-  const watched = inputs.hasHome ? inputs.trackedFamilies : [];
+  const watched = inputs.trackedFamilies;
   const chains = [
     ...controlChains(inputs),
     ...inputs.links.flatMap(({ index }, link) => (index === 0 ? [] : linkChains(inputs, link))),
@@ -128,7 +128,7 @@ function controlChains({ cookie, peers }: RulesetInputs): Chain[] {
 }
 
 function linkChains(inputs: RulesetInputs, link: number): Chain[] {
-  const { links, peers, boot, layout, hasHome } = inputs;
+  const { links, peers, boot, layout } = inputs;
   const { name, mac, ports } = links[link]!;
   // Only the Ethernet addresses change, so the owner sees the packet's own TTL.
   const sendTo = (to: string): string =>
@@ -141,8 +141,7 @@ function linkChains(inputs: RulesetInputs, link: number): Chain[] {
   const answer = `${field('kind')} set ${FrameKind.answer} ${field('boot')} set ${boot} ${field('layout')} set ${layout}`;
   const isInside = link < inputs.insideCount;
   const inward = `inward_${link}`;
-  const natAddresses =
-    isInside && !hasHome ? [] : [...inputs.sharedAddresses, ...vipsOn(inputs, link)];
+  const natAddresses = [...inputs.sharedAddresses, ...vipsOn(inputs, link)];
   const rules = [
     ports.length > 0 ? `ether daddr != ${mac} accept` : 'meta pkttype != host accept',
     // Unlike `meta protocol`, this leaves tagged frames to the VLAN's own interface.
@@ -183,7 +182,7 @@ function linkChains(inputs: RulesetInputs, link: number): Chain[] {
     { name: `home_${link}`, rules: toHome },
     {
       name: inward,
-      rules: isInside && hasHome ? [`goto home_${link}`] : [...fromFirewalls, ...bySource],
+      rules: isInside ? [`goto home_${link}`] : [...fromFirewalls, ...bySource],
     },
     { name: entry, rules, ...(ports.length === 0 && { hook: ingress(name) }) },
     ...ports.map((it, at) => ({
@@ -195,18 +194,16 @@ function linkChains(inputs: RulesetInputs, link: number): Chain[] {
 }
 
 /** A firewall's own packets to a VIP reach the MASTER unsteered. So a firewall that is the outside host of a flow has the home bucket. */
-function isFirewall({ ownAddresses, hasHome }: RulesetInputs, key: 'saddr' | 'daddr'): string[] {
+function isFirewall({ ownAddresses }: RulesetInputs, key: 'saddr' | 'daddr'): string[] {
   return families.flatMap(({ name }) =>
-    forAny(hasHome ? ofFamily(ownAddresses, name) : [], (set) => `${name} ${key} ${set}`),
+    forAny(ofFamily(ownAddresses, name), (set) => `${name} ${key} ${set}`),
   );
 }
 
 /** Each matches packets of an inside link whose destination is no outside host. */
 function inwardTests(inputs: RulesetInputs, link: number): readonly string[] {
-  const { links, hasHome, insideNetworks } = inputs;
+  const { links, insideNetworks } = inputs;
   const { name, ports, isVeth } = links[link]!;
-  // In release 0.3.0, the later of two inside interfaces counts as the outside.
-  if (!hasHome) return forAny(namesOf(links.slice(0, link)), (set) => `fib daddr oifname ${set}`);
   const { outside } = zonesOf(inputs);
   if (!isVeth) return [routedBeside(outside)];
   // A packet from a veth still has its sender's socket. Newer kernels may then skip the lookup, and name the input interface.
@@ -239,8 +236,7 @@ function returnChains(inputs: RulesetInputs, watched: readonly IpFamily[]): Chai
 
 /** The VIPs that may be NAT addresses for the packets of a link. */
 function vipsOn(inputs: RulesetInputs, link: number): readonly string[] {
-  if (link >= inputs.insideCount) return inputs.outsideVips;
-  return inputs.hasHome ? inputs.vips : [];
+  return link < inputs.insideCount ? inputs.vips : inputs.outsideVips;
 }
 
 function zonesOf({ links, insideCount, sharedAddresses, vips }: RulesetInputs): Zones {

@@ -26,7 +26,7 @@ const sender = `
 `;
 
 const ruleset = rulesetOf({
-  ...{ cookie: 'f123456789abcdef', boot: 1, layout: 1, insideCount: 1, hasHome: true },
+  ...{ cookie: 'f123456789abcdef', boot: 1, layout: 1, insideCount: 1 },
   links: ['in', 'out'].map((name, at) => ({
     ...{ name, index: at + 2, mac: `02:00:00:00:00:0${at}` },
     ...{ isVeth: true, ports: [] },

@@ -82,10 +82,10 @@ it("status names an unlisted interface, and DNAT of one firewall's address, with
     );
   }));
 
-it('connections between inside networks open at each step of an upgrade from 0.3.0', async ({
+it('connections between inside networks open at each step of an upgrade from 0.5.0', async ({
   skip,
 }) => {
-  const { commit } = releases.find((it) => it.version === '0.3.0');
+  const { commit } = releases.find((it) => it.version === '0.5.0');
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
   const installOlder = async ({ firewalls }) => {
     const older = await olderTree(commit);

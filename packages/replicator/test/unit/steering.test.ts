@@ -126,9 +126,7 @@ it('a hello that is cut short or has another cookie is ignored', () => {
   };
   const frame = helloFrame(cookie, hello);
   expect([readHello(frame, cookie), readHello(frame, '0'.repeat(16))]).toEqual([hello, null]);
-  const ofOlderRelease = frame.subarray(0, 138);
-  expect(readHello(ofOlderRelease, cookie)).toMatchObject({ owners: four, downLinks: [] });
-  for (const length of ofOlderRelease.keys()) {
+  for (const length of frame.keys()) {
     expect(
       readHello(frame.subarray(0, length), cookie) ?? readAnswer(frame.subarray(0, length)),
     ).toBeNull();

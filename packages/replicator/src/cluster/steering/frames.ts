@@ -23,7 +23,6 @@ export const frameFields = {
   standing: [16, 1],
   gateways: [17, 1],
   owners: [18, bucketCount],
-  // A hello of release 0.3.0 ends here.
   hasVips: [138, 1],
   downLinks: [139, 5],
   tieSeconds: [144, 2 * bucketCount],
@@ -83,18 +82,16 @@ export function readAnswer(frame: Buffer): Answer | null {
 }
 
 export function readHello(frame: Buffer, cookie: string): Hello | null {
-  const end = at('owners') + bucketCount;
-  if (frame.length < end || frame.readUInt32BE() !== FrameKind.hello) return null;
+  if (frame.length < helloBytes || frame.readUInt32BE() !== FrameKind.hello) return null;
   if (frame.toString('hex', at('cookie'), at('revision')) !== cookie) return null;
-  const whole = frame.length < helloBytes ? Buffer.concat([frame], helloBytes) : frame;
   return {
     standing: frame[at('standing')]!,
     gateways: frame[at('gateways')]!,
     revision: frame.readUInt32BE(at('revision')),
-    owners: [...frame.subarray(at('owners'), end)],
-    hasVips: whole[at('hasVips')] === 1,
-    downLinks: allLinks.filter((it) => whole[at('downLinks') + (it >> 3)]! & (1 << (it & 7))),
-    tieSeconds: allBuckets.map((it) => whole.readUInt16BE(at('tieSeconds') + 2 * it)),
+    owners: [...frame.subarray(at('owners'), at('hasVips'))],
+    hasVips: frame[at('hasVips')] === 1,
+    downLinks: allLinks.filter((it) => frame[at('downLinks') + (it >> 3)]! & (1 << (it & 7))),
+    tieSeconds: allBuckets.map((it) => frame.readUInt16BE(at('tieSeconds') + 2 * it)),
   };
 }
 

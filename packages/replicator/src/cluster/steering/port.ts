@@ -29,8 +29,6 @@ export interface SteeringRules {
   readonly sharedAddresses: readonly string[];
   /** Those that only one firewall has. */
   readonly ownAddresses?: readonly string[];
-  /** Whether all firewalls know the home bucket. Until then, the rules hash as those of release 0.3.0 do. */
-  readonly hasHome?: boolean;
 }
 
 /** `gateways` of a firewall whose routes are checked in another way. */

@@ -48,7 +48,6 @@ const stableRoundsMin = 10;
 const silentRounds = 3;
 /** Firewalls that get the section together have loaded their rules, probed each other and shared the buckets by then. */
 const startMs = 4_000;
-const homeFeatureLevel = 4;
 
 /** Keeps the kernels' steering rules in line with the committed map, and the map in line with the firewalls that forward (ADR 21). */
 export class Steering {
@@ -151,15 +150,11 @@ export class Steering {
     const client = flow.originalSource.subarray(0, length);
     const server = flow.replySource.subarray(0, length);
     const [from, to] = [this.kernel.linkTo(client), this.kernel.linkTo(server)];
-    if (Math.min(from, to) < 0 || (from === to && !this.#hasHome)) return null;
-    const staysInside = this.#hasHome && this.kernel.links[Math.max(from, to)]?.isInside;
+    if (Math.min(from, to) < 0) return null;
+    const staysInside = this.kernel.links[Math.max(from, to)]?.isInside;
     const bucket = staysInside ? homeBucket : this.kernel.bucketOf(from > to ? client : server);
     const owner = this.map.members.find(({ slot }) => slot === owners[bucket])?.id;
     return owner === undefined ? null : { bucket, owner };
-  }
-
-  get #hasHome(): boolean {
-    return this.#dependencies.state.featureLevel >= homeFeatureLevel;
   }
 
   get #member(): SteeringMember | undefined {
@@ -180,7 +175,7 @@ export class Steering {
     this.kernel.poll(this.owners.length === 0 || this.owners[homeBucket] === this.#member?.slot);
     this.paths.follow(this.map.members.filter(({ id }) => id !== this.#id));
     this.paths.probe(this.map.cookie);
-    if (this.#hasHome) this.#ties.extend(this.kernel.findings?.tieSeconds ?? [], nowMs);
+    this.#ties.extend(this.kernel.findings?.tieSeconds ?? [], nowMs);
     for (const { hello } of this.paths.peers) this.#ties.extend(hello?.tieSeconds ?? [], nowMs);
     this.#steer();
   }
@@ -246,7 +241,7 @@ export class Steering {
       const isInSync = id === this.#id ? isReady() : state.member(id)?.ready === true;
       return {
         slot,
-        hasVips: hasVips && this.#hasHome,
+        hasVips,
         standing: isOwner ? Standing.owner : stated,
         isReady: stated === Standing.eligible && isInSync,
       };
@@ -313,7 +308,6 @@ export class Steering {
       .sort();
     return {
       cookie,
-      hasHome: this.#hasHome,
       boot: this.#boot,
       layout: Math.max(...members.map(({ since }) => since)),
       peers: this.paths.peers.map(({ member: { slot, macs } }) => ({ slot, macs })),
@@ -342,7 +336,7 @@ export class Steering {
     const isBest = self.standing !== Standing.faulty && !paths.peers.some(isBetter);
     for (const peer of paths.peers) {
       const send = (frame: Buffer): void => {
-        const link = this.#hasHome ? paths.controlLink(peer) : 0;
+        const link = paths.controlLink(peer);
         kernel.send(link, peer.member.macs[link] ?? peer.member.macs[0]!, frame);
       };
       send(hello);

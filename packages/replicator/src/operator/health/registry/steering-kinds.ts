@@ -68,7 +68,7 @@ export const steeringKinds = {
     title: 'Not all firewalls steer',
     isSelfExplanatory: true,
     cause:
-      'Steering begins when every reachable firewall is ready and has the section steering in its configuration. All members must also run release 0.3.0 or later. Until then, new connections fail on asymmetric paths.',
+      'Steering begins when every reachable firewall is ready and has the section steering in its configuration. Until then, new connections fail on asymmetric paths.',
     remedy:
       'Apply the section steering with `raftwall config apply`. If the interface names differ between the firewalls, instead add it to the file and run `systemctl restart raftwalld` on every firewall, one at a time.',
     follows: [{ codes: ['steering-failed'], scope: 'named-member' }],
