@@ -131,7 +131,6 @@ export class ReplicatedSets {
 
   async verify(members: readonly string[]): Promise<readonly SetVerification[]> {
     const { log } = this.#dependencies;
-    if (!log.isAgreed) return await this.#verifyOwn();
     const asked = members.filter((id) => this.#table.writers.get(id)?.declared.length);
     if (asked.length === 0) return [];
     const answers = await log.ask<readonly SetVerification[]>(asked, topic, null);
@@ -184,17 +183,13 @@ export class ReplicatedSets {
   }
 
   get #reports(): readonly SetReport[] {
-    const { log, member } = this.#dependencies;
-    // A node that replays its log has yet to reach the entry that has raised the feature level.
-    const cause = log.isAgreed
-      ? this.#thread?.error
-      : member.isCaughtUp && 'not all members run release 0.3.0 or later';
+    const cause = this.#thread?.error;
     const fault = cause
       ? ({ code: 'set-incomplete', text: `is not replicated: ${cause}` } as const)
       : null;
     return this.names.map((name) => {
       const reported = fault ? undefined : this.#thread?.reports.find((it) => it.name === name);
-      const isLoading = fault === null && log.isAgreed;
+      const isLoading = fault === null;
       return reported ?? { name, type: '', elements: 0, pollMs: null, fault, isLoading };
     });
   }
@@ -220,8 +215,7 @@ export class ReplicatedSets {
     if (!isNeeded || performance.now() > this.#restartAtMs) await this.#stopThread();
     if (!isNeeded || this.#isStopped) return;
     const thread = this.#thread ?? this.#startThread();
-    const { member, log } = this.#dependencies;
-    if (!log.isAgreed) return;
+    const { member } = this.#dependencies;
     thread.setQuorum(this.#hasQuorum);
     if (this.#isStarting) await this.#followStart(thread);
     await this.#shareStored(thread);

@@ -6,9 +6,7 @@ import {
   encodeRows,
   type SetBatch,
   type SetMerge,
-  type SetRow,
   SetTable,
-  withoutSources,
 } from '@raftwall/replicator/sets';
 import type { FromSetThread, SetThreadOptions, ToSetThread } from './set-messages.ts';
 import { SetPositions } from './set-positions.ts';
@@ -26,8 +24,8 @@ const pace = { polled: { parts: 35, minMs: 900 }, other: { parts: 300, minMs: 5_
 const lonePollMsMin = 400;
 /** A batch that takes longer is saved on this disk too. */
 const commitMsMax = 300;
-/** The feature levels from which rows may have statements, and sources. */
-const levels = { statements: 4, sources: 5 } as const;
+/** The feature level from which rows may have sources. */
+const sourcesLevel = 5;
 
 interface SentBatch {
   readonly batch: SetBatch;
@@ -220,7 +218,7 @@ export class SetEngine implements SetContext, ChangeSource {
     const replica = waiting[this.#sequence % waiting.length];
     const rows = replica?.merge.take(batchElementsMax) ?? new Map();
     const loadEnd = replica?.takeLoadEnd();
-    const knowsSources = this.#featureLevel >= levels.sources;
+    const knowsSources = this.#featureLevel >= sourcesLevel;
     const bootIndex = knowsSources ? loadEnd : undefined;
     if (replica && rows.size === 0) this.#wake();
     const declared = this.#replicas.map(({ id }) => id);
@@ -234,15 +232,10 @@ export class SetEngine implements SetContext, ChangeSource {
       ...{ node: this.node, run: this.#run, sequence: ++this.#sequence, declared },
       ...{ atMs: Math.floor(performance.now() + this.offsetMs), wallMs: Date.now() },
       ...{ set: replica?.id ?? '', bootIndex, knowsSources },
-      rows: new Uint8Array(encodeRows(this.#forAllMembers(rows))),
+      rows: new Uint8Array(encodeRows(knowsSources ? rows : asRunTime(rows))),
     };
     this.#sent = { batch, merge: replica?.merge, atMs: performance.now() };
     this.#post({ kind: 'propose', batch });
-  }
-
-  #forAllMembers(rows: ReadonlyMap<string, SetRow>): ReadonlyMap<string, SetRow> {
-    if (this.#featureLevel >= levels.sources) return rows;
-    return this.#featureLevel >= levels.statements ? asRunTime(rows) : withoutSources(rows);
   }
 
   #report(): void {

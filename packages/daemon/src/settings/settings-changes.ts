@@ -122,14 +122,13 @@ export class SettingsChanges implements SettingsPort {
   }
 
   async #newest(): Promise<SettingsRevision | undefined> {
-    const { node, log, history } = this.#dependencies;
+    const { node, history } = this.#dependencies;
     await node.barrier().catch(() => {
       throw new RefusalError(
         'no-quorum',
         'cluster settings cannot be checked or changed without a quorum',
       );
     });
-    await log.requireAgreed('a change of the cluster settings');
     return history().at(-1);
   }
 

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
 import { NetlinkSocket } from '@raftwall/netlink';
-import { decodeRows, encodeRows, withoutSources } from '@raftwall/replicator/sets';
 import { describe, it, vi } from 'vitest';
 import { setSite } from '../support/set-site.ts';
 import { slowdown } from '../support/slowdown.ts';
@@ -83,9 +82,10 @@ describe('a load', { concurrent: slowdown === 1 }, () => {
   });
 
   it('keeps the elements that release 0.3.0 has stored, until a load has declared them', async (test) => {
-    const { a, b, site, expectBoth } = await siteWith(test, load(hosts(1, 2)), 3);
-    for (const [, , rows, ...more] of site.table.pack()[2])
-      test.expect([rows, more]).toEqual([encodeRows(withoutSources(decodeRows(rows))), []]);
+    const { a, b, site, expectBoth } = await siteWith(test, load(hosts(1, 2)), 4);
+    // Its rows have neither a source nor statements.
+    for (const { rows } of site.table.sets.values())
+      for (const [key, row] of rows) rows.set(key, { ...row, statements: undefined });
     site.featureLevel = 5;
     for (const it of [a, b]) await restart(it, '');
     await expectBoth(hosts(1, 2));
@@ -139,7 +139,7 @@ describe('a copy', { concurrent: slowdown === 1 }, () => {
     test.expect(a.reports[0].fault.text).toContain('two of its ranges cross');
   });
 
-  it.for([5, 4, 3])(
+  it.for([5, 4])(
     'counts, and a renewal keeps its count (feature level %i)',
     async (featureLevel, test) => {
       const rule =

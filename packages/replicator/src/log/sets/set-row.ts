@@ -72,8 +72,8 @@ export function bytesOf(key: string, row: SetElement | undefined): number {
 }
 
 /**
- * The count; for each row two lengths of 16 bits and three doubles; then all keys and values. If any row has a source or statements, which
- * needs feature level 4, those of all rows follow.
+ * The count; for each row two lengths of 16 bits and three doubles; then all keys and values. If any row has a source or statements,
+ * those of all rows follow.
  */
 export function encodeRows(rows: ReadonlyMap<string, SetRow>): Buffer {
   const heads = new DataView(new ArrayBuffer(4 + rows.size * headBytes));
@@ -126,15 +126,6 @@ export function decodeRows({ buffer, byteOffset, length }: Uint8Array): Map<stri
     });
   }
   return rows;
-}
-
-/** The operations as release 0.3.0 can read them. */
-export function withoutSources(rows: ReadonlyMap<string, SetRow>): ReadonlyMap<string, SetRow> {
-  return new Map(
-    [...rows]
-      .filter(([, it]) => it.tag !== Operation.declare)
-      .map(([key, it]) => [key, rowOf({ ...it, statements: undefined }, it.tag)]),
-  );
 }
 
 /** The operations for a cluster with members of feature level 4. Their reloads delete elements of any source but run time. */

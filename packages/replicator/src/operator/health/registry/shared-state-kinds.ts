@@ -57,7 +57,7 @@ export const sharedStateKinds = {
     title: 'Elements of a set are not replicated',
     isSelfExplanatory: true,
     cause:
-      'The set is full on this firewall, two ranges overlap, its type or flags were changed, the limit of elements is reached, or a member runs a release before 0.3.0.',
+      'The set is full on this firewall, two ranges overlap, its type or flags were changed, or the limit of elements is reached.',
     remedy:
       'If the set is full, give it the same size on all firewalls, or delete elements. If two ranges overlap, delete the range that this firewall has. raftwalld then adds the range of the other firewalls, which you can keep or delete. If you have changed the type, the old elements return when you declare the old type again. To discard them, remove the set from `sets`, apply that, and add it again.',
   },
