@@ -9,15 +9,10 @@ export type Tables = ReadonlyMap<string, readonly string[]>;
 const vipRule =
   /^-A (?:INPUT -d|OUTPUT -s) ([^\s/]+)\/(?:32|128)(?: -[io] \S+)? (?:-j DROP|-p (?:ipv6-icmp|58) .*-j ACCEPT)$/;
 
-/**
- * Splits the listings into tables. Chains are sorted by name, and rules keep their order. It yields after each line.
- *
- * @param hasNativeParts false leaves out the rules that `iptables-save` does not show of its tables
- */
+/** Splits the listings into tables. Chains are sorted by name, and rules keep their order. It yields after each line. */
 export function* tablesOf(
   { nft, saved }: RulesetTexts,
   vips: readonly string[],
-  hasNativeParts = true,
 ): Generator<void, Tables> {
   const tables = yield* nftTables(nft);
   for (const [tool, text] of Object.entries(saved)) {
@@ -26,7 +21,7 @@ export function* tablesOf(
     for (const [name, chains] of yield* savedTables(text, vips)) {
       // nft lists the tables of iptables-nft too.
       const nftName = `nft ${tool.replace('tables', '')} ${name}`;
-      const listed = hasNativeParts ? tables.get(nftName) : undefined;
+      const listed = tables.get(nftName);
       // iptables-save does not show that a table is turned off.
       if (listed?.get('')?.some((it) => /^flags .*\bdormant\b/.test(it))) continue;
       const hasHiddenChains = text.includes(`# Table \`${name}' contains incompatible`);

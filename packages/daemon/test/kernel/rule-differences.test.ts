@@ -160,10 +160,10 @@ it('an ignored jump does not hide its chain', async () => {
   expect(await worst(...sides.map((it) => ({ ...it, ignore: ['udp'] })))).toBe(ERROR);
 });
 
-it('a member of release 0.3.0 is compared line by line', async () => {
+it('a member without views is compared line by line', async () => {
   const [plain, banning] = [iptables('-j DROP'), iptables('-j DROP; -A INPUT -j DROP')];
-  const older = { ...plain, isOlder: true };
-  expect(await worst(plain, older)).toBeUndefined();
-  expect(await worst(banning, older, plain)).toBe(ADVICE);
-  expect(await worst(iptables(''), older)).toBe(ERROR);
+  const unviewed = { ...plain, lacksViews: true };
+  expect(await worst(plain, unviewed)).toBeUndefined();
+  expect(await worst(banning, unviewed, plain)).toBe(ADVICE);
+  expect(await worst(iptables(''), unviewed)).toBe(ERROR);
 });

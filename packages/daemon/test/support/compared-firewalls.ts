@@ -20,7 +20,7 @@ export interface Firewall extends RulesetTexts {
   readonly withVips?: readonly string[];
   readonly ignore?: readonly string[];
   readonly isDirector?: boolean;
-  readonly isOlder?: boolean;
+  readonly lacksViews?: boolean;
 }
 
 export const listed = (script: string): string =>
@@ -62,7 +62,7 @@ export async function problemsOf(...firewalls: readonly Firewall[]) {
       protocols: firewall.protocols ?? [],
       tables: await digests(tables),
       sets: await digests((await inSlices(usedSets(tables))).map(({ name }) => [name, [`${at}`]])),
-      forwarded: firewall.isOlder ? undefined : own.forwarded,
+      forwarded: firewall.lacksViews ? null : own.forwarded,
     };
     for (const entry of listings.flatMap((it) => [...it.documents])) documents.set(...entry);
     return decodeProfile(JSON.stringify({ profile, digest: '', wallClockMs: 0 }))!.profile;

@@ -7,7 +7,7 @@ import { RulesetWatch } from '${dist}rules/ruleset-watch.js';
 import { FirewallProfile } from '${dist}health/compare/firewall-profile.js';
 import { Normalizer } from '${dist}health/compare/normalizer.js';
 const profile = new FirewallProfile({ ruleset: new RulesetWatch(), vrrp: { vips: () => null } }, () => {});
-const needs = { links: [], method: Infinity, needsProtocols: true };
+const needs = { links: [], needsProtocols: true };
 await profile.check(new Normalizer({ addresses: [], ignore: [] }), true, needs);
 process.stdout.write(JSON.stringify(profile.current), () => process.exit());`;
 

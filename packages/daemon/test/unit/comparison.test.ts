@@ -173,7 +173,7 @@ describe('values', () => {
   });
 });
 
-it('a profile is fetched once for each digest, and never from an older member', async () => {
+it('a profile is fetched once for each digest, and never from a member that announces none', async () => {
   const asked: string[] = [];
   const peers = new PeerProfiles({
     fetch: async (id) => {

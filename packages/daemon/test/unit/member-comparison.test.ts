@@ -1,6 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../src/config/index.ts';
 import { MemberComparison } from '../../src/health/compare/member-comparison.ts';
+import { OwnProfile } from '../../src/health/compare/own-profile.ts';
 import { emptyProfile, type Profile } from '../../src/health/compare/profile.ts';
 
 const { config } = parseConfig(`
@@ -12,7 +13,7 @@ peers: { insecure: true }
 afterEach(() => vi.useRealTimers());
 
 /** A witness compares these firewalls. One that is null sends no profile. @returns the way to compare again */
-async function witnessOf(peers: Record<string, Partial<Profile> | null>, version = '0.4.0') {
+async function witnessOf(peers: Record<string, Partial<Profile> | null>) {
   vi.useFakeTimers({ toFake: ['performance', 'Date'] });
   let own = (_name: string) => '';
   const fetch = async (id: string, name: string) => {
@@ -40,10 +41,8 @@ async function witnessOf(peers: Record<string, Partial<Profile> | null>, version
     await comparison.compareNow();
     return comparison.problems;
   };
-  const members = Object.keys(peers).map((id) => ({ id, version, reachable: true }));
-  comparison.onStatus({ node: 'w', active: 'fw1', members }, (id) =>
-    version === '0.2.0' ? undefined : id,
-  );
+  const members = Object.keys(peers).map((id) => ({ id, reachable: true }));
+  comparison.onStatus({ node: 'w', active: 'fw1', members }, (id) => id);
   await compare();
   return compare;
 }
@@ -85,11 +84,8 @@ it('a firewall that is slow to list a change is pending for up to a minute', asy
   expect(await compare(30_000)).toMatchObject([{ code: 'rules-differ' }]);
 });
 
-it.each([
-  ['this release', { isListing: true }],
-  ['release 0.4.0', { isListing: undefined, values: { helpers: '' } }],
-])('a firewall of %s is pending until it has listed its rules', async (_, fw2) => {
-  const peers: Record<string, Partial<Profile>> = { fw1: { tables }, fw2 };
+it('a firewall is pending until it has listed its rules', async () => {
+  const peers: Record<string, Partial<Profile>> = { fw1: { tables }, fw2: { isListing: true } };
   const compare = await witnessOf(peers);
   expect(await compare()).toMatchObject([pending, pending]);
   expect(await compare(60_000)).toMatchObject([{ ...pending, member: 'fw2' }]);
@@ -104,7 +100,10 @@ it('a profile that is not sent is a fact at once, unless it is known', async () 
   expect(await compare()).toMatchObject([{ member: 'fw2', reason: 'not-sent' }]);
 });
 
-it('nothing is awaited from release 0.2.0', async () => {
-  const compare = await witnessOf({ fw1: null, fw2: null }, '0.2.0');
-  expect(await compare()).toEqual([]);
+it('a profile has the method and the basis that release 0.5.0 expects', async () => {
+  const own = new OwnProfile(null);
+  const intended = { addresses: [], names: ['w'], revision: 0, sets: [], ignore: [] };
+  await own.check(config, intended, false, { links: [], needsProtocols: false });
+  const { profile } = JSON.parse(own.document('profile')!);
+  expect(profile).toMatchObject({ method: 2, methodMax: 2, basis: 'b0ad45ae7e244e65 2' });
 });

@@ -47,22 +47,20 @@ async function expectNoDifference({ firewalls }: Cluster): Promise<void> {
   }
 }
 
-it('native rules raise no alarm beside release 0.4.0, and are compared after the upgrade', async ({
-  skip,
-}) => {
-  const { commit } = releases.find(({ version }) => version === '0.4.0')!;
+it('native rules are compared beside release 0.5.0, and after the upgrade', async ({ skip }) => {
+  const { commit } = releases.find(({ version }) => version === '0.5.0')!;
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
   const prepare = async (cluster: Cluster) => {
     cluster.firewall('fw2').raftwall.install(await olderTree(commit));
     await onAll(cluster, nativeTable);
   };
   const upgrade = async (cluster: Cluster) => {
-    const [fw1, fw2] = cluster.firewalls as [Firewall, Firewall];
+    const fw2 = cluster.firewall('fw2');
     await expectNoDifference(cluster);
-    await expectHealth([fw1], {
-      ...green,
-      advice: including('comparison-incomplete', 'nft ip mangle'),
-    });
+    await shell(fw2, loseRule);
+    await expectHealth(cluster.firewalls, red('ct state established accept'));
+    await shell(fw2, 'nft add rule ip mangle forward ct state established accept');
+    await expectHealth(cluster.firewalls, green);
     await fw2.stopDaemon();
     fw2.raftwall.install(null);
     fw2.startRaftwall();

@@ -28,13 +28,13 @@ export function privateBridges(own: Links, other: Links): string[] {
     ...other.withVips,
     ...own.withVips,
   ];
-  const otherAddresses = addressesOf(other, Object.keys(other.bridges ?? {}));
+  const otherAddresses = addressesOf(other, Object.keys(other.bridges));
   const otherNetworks = Object.values(other.networks).flatMap((it) => it.split(' '));
   // Two firewalls on one link have different addresses in its network.
   const isShared = (address: string): boolean =>
     otherNetworks.includes(canonicalPrefix(address) ?? address) &&
     !otherAddresses.includes(address);
-  return Object.keys(own.bridges ?? {}).filter(
+  return Object.keys(own.bridges).filter(
     (name) => !expected.includes(name) && !addressesOf(own, [name]).some(isShared),
   );
 }

@@ -15,7 +15,7 @@ export function controlAccessDiffers(profiles: readonly Profile[]): boolean {
 
 /** The control protocols that the site uses, and that one firewall blocks while another accepts them. */
 export function controlProblems(profiles: Profiles): Problem[] {
-  const firewalls = [...profiles].filter(([, it]) => it.tables && it.forwarded?.control);
+  const firewalls = [...profiles].filter(([, it]) => it.tables && it.forwarded);
   const all = firewalls.map(([, it]) => it);
   if (!controlAccessDiffers(all)) return [];
   const pairs = firewalls.flatMap((own) =>
@@ -54,7 +54,7 @@ function blockedInterfaces(
   packet: ControlPacket,
 ): string[] {
   const accessOf = ({ forwarded }: Profile, it = packet) =>
-    forwarded?.control?.[accessKey(hook, it)] ?? {};
+    forwarded?.control[accessKey(hook, it)] ?? {};
   // Each link needs neighbor discovery. For other protocols, a firewall's rules for them show where they are needed.
   const isDiscovery = packet.protocol === 'ICMPv6';
   const hasOwnRule = controlPackets

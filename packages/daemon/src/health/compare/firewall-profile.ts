@@ -12,7 +12,6 @@ import { wholeView } from './forwarded-views.ts';
 import { ForwardedWatch } from './forwarded-watch.ts';
 import { loadedHelpers } from './helper-modules.ts';
 import { type Listing, listingOf } from './listing.ts';
-import { Method, NEWEST_METHOD } from './method.ts';
 import type { Normalizer } from './normalizer.ts';
 import type { Forwarded, Links, Profile, Texts } from './profile.ts';
 import { usedSets } from './set-lines.ts';
@@ -29,7 +28,6 @@ export interface FirewallSources {
 /** How the other members affect this profile. */
 export interface PeerNeeds {
   readonly links: readonly Links[];
-  readonly method: number;
   readonly needsProtocols: boolean;
 }
 
@@ -45,8 +43,6 @@ function hasVirtualServers(): boolean {
 
 /** Keeps the part of the profile current that a witness lacks. */
 export class FirewallProfile {
-  /** The tables that the method of an older member leaves out. */
-  skippedTables: readonly string[] = [];
   readonly #sources: FirewallSources;
   readonly #onChange: () => void;
   readonly #sysctls = new SysctlReader();
@@ -76,7 +72,7 @@ export class FirewallProfile {
     this.#sets = new SetWatch(onChange);
   }
 
-  get current(): Omit<Profile, 'ignore' | 'basis' | 'method' | 'methodMax'> {
+  get current(): Omit<Profile, 'ignore' | 'basis'> {
     const { ruleset, vrrp } = this.#sources;
     const { sets } = this.#sets;
     const tables = ruleset.error === null ? this.#tables : null;
@@ -131,23 +127,16 @@ export class FirewallProfile {
   async check(
     normalizer: Normalizer,
     isUrgent: boolean,
-    needs: PeerNeeds = { links: [], method: NEWEST_METHOD, needsProtocols: false },
+    needs: PeerNeeds = { links: [], needsProtocols: false },
   ): Promise<void> {
     const { ruleset, vrrp } = this.#sources;
     if (isUrgent) await ruleset.refresh();
     if (isUrgent || this.#pace.isDue) this.#readValues(isUrgent);
     if (needs.needsProtocols) await this.#readProtocols(isUrgent);
-    const inputs = [
-      needs.method,
-      ruleset.texts,
-      ruleset.error,
-      normalizer,
-      vrrp.vips(),
-      this.#isDirector,
-    ];
+    const inputs = [ruleset.texts, ruleset.error, normalizer, vrrp.vips(), this.#isDirector];
     const isNew = inputs.some((it, at) => it !== this.#inputs[at]);
     if (isNew) {
-      await this.#readTables(normalizer, needs);
+      await this.#readTables(normalizer, needs.links);
       this.#inputs = inputs;
       this.#routesDueMs = 0;
       this.#onChange();
@@ -219,14 +208,11 @@ export class FirewallProfile {
     this.#onChange();
   }
 
-  async #readTables(normalizer: Normalizer, { links, method }: PeerNeeds): Promise<void> {
+  async #readTables(normalizer: Normalizer, links: readonly Links[]): Promise<void> {
     const { texts } = this.#sources.ruleset;
     if (texts === null) return;
     const vips = this.current.vips ?? [];
-    const hasNativeParts = method >= Method.nativeParts;
-    const whole = await inSlices(tablesOf(texts, vips));
-    const all = hasNativeParts ? whole : await inSlices(tablesOf(texts, vips, false));
-    this.skippedTables = [...whole.keys()].filter((it) => !all.has(it) && !normalizer.ignores(it));
+    const all = await inSlices(tablesOf(texts, vips));
     const tables = new Map([...all].filter(([name]) => !normalizer.ignores(name)));
     const listings = new Map<string, Listing>();
     for (const [name, lines] of tables) {
@@ -238,7 +224,6 @@ export class FirewallProfile {
     await this.#forwarded.onRules(
       { tables, normalizer, withVips, isDirector: this.#isDirector },
       links,
-      hasNativeParts,
     );
     const needed = new Set(wholeView(this.#forwarded.current!.forwarded)?.sets);
     sets.sort((a, b) => Number(needed.has(b.name)) - Number(needed.has(a.name)));

@@ -14,11 +14,8 @@ export class ForwardedWatch {
   #rules: Rules | null = null;
   #peers: readonly Links[] = [];
   #polled: Texts = {};
-  #hasBridges = false;
 
-  /** @param hasBridges all members know `Links.bridges` */
-  async onRules(rules: Rules, peers: readonly Links[], hasBridges: boolean): Promise<void> {
-    this.#hasBridges = hasBridges;
+  async onRules(rules: Rules, peers: readonly Links[]): Promise<void> {
     this.#rules = rules;
     this.#polled = readNetworks();
     await this.#make(this.#withBridges(this.#polled), peers);
@@ -53,7 +50,7 @@ export class ForwardedWatch {
   }
 
   #withBridges(networks: Texts): Interfaces {
-    return { networks, bridges: this.#hasBridges ? readContainerBridges() : {} };
+    return { networks, bridges: readContainerBridges() };
   }
 
   async #make({ networks, bridges }: Interfaces, peers: readonly Links[]): Promise<void> {

@@ -1,12 +1,9 @@
 import { type NodeStatus, type Problem, problem } from '@raftwall/replicator';
 
-/** These offer nothing to compare. */
-const releaseWithoutProfile = /^0\.[12]\./;
-
 export function incomplete(
   member: string,
   text: string,
-  reason: 'unreadable' | 'not-sent' | 'pending' | 'older-release',
+  reason: 'unreadable' | 'not-sent' | 'pending',
 ): Problem {
   const message = `${member} could not be compared in full: ${text.replace(/\.$/, '')}.`;
   return problem('comparison-incomplete', member, message, { reason });
@@ -14,8 +11,8 @@ export function incomplete(
 
 /** The firewalls for which the verdict needs a result. A single one has none to be compared with. */
 export function firewallsToCompare({ node, members }: NodeStatus): string[] {
-  const firewalls = members
-    .filter(({ id, reachable, witness }) => !witness && (reachable || id === node))
-    .filter(({ version }) => !releaseWithoutProfile.test(version ?? ''));
+  const firewalls = members.filter(
+    ({ id, reachable, witness }) => !witness && (reachable || id === node),
+  );
   return firewalls.length > 1 ? firewalls.map(({ id }) => id) : [];
 }

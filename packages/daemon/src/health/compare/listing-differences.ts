@@ -93,7 +93,7 @@ export class ListingDifferences {
           : (left.effects[name] ?? '') !== (right.effects[name] ?? '');
       return others.map(([digest, rights]) => {
         const lefts = first![1];
-        // A member of release 0.3.0 has no views. One with the same lines stands for it.
+        // If a member has no comparable view, one with the same lines stands for it.
         const compared = lefts.flatMap((left) =>
           rights.flatMap((right) => {
             const views = this.#viewsOf(profiles, left, right);

@@ -17,7 +17,6 @@ import { haveMutualViews } from './forwarded-views.ts';
 import { forwardingLack } from './forwarding.ts';
 import { firewallsToCompare, incomplete } from './incomplete.ts';
 import { ListingDifferences } from './listing-differences.ts';
-import { NEWEST_METHOD } from './method.ts';
 import { type Gateway, gatewaysOf } from './nat-clients.ts';
 import { natPortProblems } from './nat-ports.ts';
 import type { Intended } from './normalizer.ts';
@@ -86,13 +85,9 @@ export class MemberComparison implements Comparison {
     if (this.#status === null) return [];
     const { node } = this.#status;
     const { silent } = this.#peers;
-    const skipped = this.#own.firewall?.skippedTables ?? [];
     const notSent = `it does not send its settings to ${node}`;
     return [
       ...this.#result.problems,
-      ...skipped.map((it) =>
-        incomplete(node, `an older member does not read ${it}`, 'older-release'),
-      ),
       ...silent.map((id) => incomplete(id, notSent, 'not-sent')),
       ...this.#pending
         .filter((id) => !silent.includes(id))
@@ -136,7 +131,6 @@ export class MemberComparison implements Comparison {
       [id, peer.profile],
       [status.node, this.#own.profile],
     ]);
-    if (peer.profile.method !== this.#own.profile.method) return null;
     if (!this.digest || [...profiles.values()].some((it) => it.isListing)) return null;
     return await this.#differences(profiles, status, this.#pairListings);
   }
@@ -171,7 +165,6 @@ export class MemberComparison implements Comparison {
     const present = known.filter(([id]) => this.#announced.get(id)).map(([, it]) => it.profile);
     return {
       links: known.flatMap(([, it]) => it.profile.forwarded?.links ?? []),
-      method: Math.min(NEWEST_METHOD, ...present.map((it) => it.methodMax)),
       needsProtocols: controlAccessDiffers([this.#own.profile, ...present]),
     };
   }

@@ -2,7 +2,6 @@ import type { DaemonConfig } from '../../config/options.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import { FirewallProfile, type FirewallSources, type PeerNeeds } from './firewall-profile.ts';
 import { digestOf } from './listing.ts';
-import { Method, NEWEST_METHOD } from './method.ts';
 import { type Intended, Normalizer } from './normalizer.ts';
 import { emptyProfile, type Profile } from './profile.ts';
 import { sharedSettings } from './shared-settings.ts';
@@ -10,6 +9,11 @@ import { sharedSettings } from './shared-settings.ts';
 /** The name of the document with the profile. The others are named by their digests. */
 export const PROFILE_DOCUMENT = 'profile';
 const clockStepMs = 250;
+/**
+ * The way in which profiles are made. Release 0.5.0 knows an earlier one too. It takes that one if a profile names no method, and
+ * compares only profiles whose basis ends with its own method.
+ */
+const method = 2;
 
 /** This member's profile, and the documents that the others may fetch. */
 export class OwnProfile {
@@ -38,7 +42,8 @@ export class OwnProfile {
 
   document(name: string): string | undefined {
     if (name !== PROFILE_DOCUMENT) return this.firewall?.document(name);
-    return JSON.stringify({ profile: this.profile, digest: this.digest, wallClockMs: Date.now() });
+    const profile = { ...this.profile, method, methodMax: method };
+    return JSON.stringify({ profile, digest: this.digest, wallClockMs: Date.now() });
   }
 
   /** One call at a time. */
@@ -58,7 +63,7 @@ export class OwnProfile {
     }
     const checked = this.firewall?.check(this.#normalizer, isUrgent, needs);
     const failure = await checked?.then(() => undefined, messageOf);
-    this.#isStale ||= failure !== this.#failure || needs.method !== this.profile.method;
+    this.#isStale ||= failure !== this.#failure;
     this.#failure = failure;
     const clockMs = Date.now() - performance.now();
     if (!this.#isStale && config === this.#config && Math.abs(clockMs - this.clockMs) < clockStepMs)
@@ -66,21 +71,18 @@ export class OwnProfile {
     this.#isStale = false;
     this.#config = config;
     this.clockMs = clockMs;
-    this.profile = this.#make(config, needs.method);
+    this.profile = this.#make(config);
     this.digest = digestOf(JSON.stringify([this.profile, Math.round(clockMs / clockStepMs)]));
   }
 
-  #make(config: DaemonConfig, method: number): Profile {
+  #make(config: DaemonConfig): Profile {
     const isCompared = (text: string): boolean => !this.#normalizer.ignores(text);
     const { values, vips, gaps, ...rest } = this.firewall?.current ?? emptyProfile;
     const all = Object.entries({ ...sharedSettings(config), ...values });
     return {
       ...rest,
       ignore: config.comparison?.ignore ?? [],
-      method,
-      methodMax: NEWEST_METHOD,
-      // An older member waits for the same basis, and so for its own method.
-      basis: method === Method.savedTables ? this.#basis : `${this.#basis} ${method}`,
+      basis: `${this.#basis} ${method}`,
       values: Object.fromEntries(all.filter(([name]) => isCompared(name))),
       vips: vips?.filter((it) => isCompared(`VIP ${it}`)) ?? null,
       gaps: gaps.concat(this.#failure ?? []).filter(isCompared),

@@ -28,7 +28,7 @@ export class PeerProfiles {
     return [...this.#silent];
   }
 
-  /** @param announced The digest of every other member; undefined if it is unreachable or runs an older release. */
+  /** @param announced The digest of every other member; undefined if it is unreachable or has no profile yet. */
   async update(
     announced: ReadonlyMap<string, string | undefined>,
     isUrgent: boolean,

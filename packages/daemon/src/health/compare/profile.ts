@@ -2,7 +2,6 @@ import { plainText } from '@raftwall/replicator';
 import { IGNORED_TEXTS_MAX } from '../../config/comparison-options.ts';
 import { canonicalIp } from '../../config/ip.ts';
 import type { ControlAccess } from '../../rules/control-access.ts';
-import { Method, NEWEST_METHOD } from './method.ts';
 
 export type Texts = Readonly<Record<string, string>>;
 
@@ -11,7 +10,7 @@ export interface Links {
   /** By interface: the prefixes of its addresses, with spaces between them. */
   readonly networks: Texts;
   /** The bridges whose ports are all veth devices, each with its addresses as `ADDRESS/BITS`. */
-  readonly bridges?: Texts;
+  readonly bridges: Texts;
   readonly withVips: readonly string[];
   /** The names and wildcards in the rules that forwarded packets can reach. */
   readonly named: readonly string[];
@@ -29,8 +28,7 @@ export interface ForwardedView {
 
 export interface Forwarded {
   readonly links: Links;
-  /** Releases before 0.5.0 lack it. */
-  readonly control?: ControlAccess | undefined;
+  readonly control: ControlAccess;
   /** By a digest of the absent interfaces, which can differ for each other firewall. */
   readonly views: Readonly<Record<string, ForwardedView>>;
 }
@@ -39,9 +37,6 @@ export const VIEWS_MAX = 8;
 
 /** What a member offers for comparison. null stands for a part that is not known, or that a witness lacks. */
 export interface Profile {
-  /** The `Method` that made it, and the newest one that the member knows. */
-  readonly method: number;
-  readonly methodMax: number;
   /** Its `comparison.ignore`. */
   readonly ignore: readonly string[];
   /** The digest of the intended differences that were removed. */
@@ -51,7 +46,6 @@ export interface Profile {
   /** The digests of the listings, by name. */
   readonly tables: Texts | null;
   readonly sets: Texts;
-  /** Release 0.3.0 lacks it. */
   readonly forwarded: Forwarded | null;
   /** Its rules have just changed, and a newer profile will follow. */
   readonly isChanging: boolean;
@@ -76,8 +70,6 @@ export interface Profile {
 export type Profiles = ReadonlyMap<string, Profile>;
 
 export const emptyProfile: Profile = {
-  method: NEWEST_METHOD,
-  methodMax: NEWEST_METHOD,
   ignore: [],
   basis: '',
   values: {},
@@ -97,11 +89,6 @@ export const emptyProfile: Profile = {
 
 /** Of each list in a profile. */
 const itemsMax = 2_048;
-
-/** For releases before 0.5.0. A witness has no helpers, and an ignored gap leaves no trace. */
-function awaitsFirstListing({ values, tables, gaps, ignore }: Profile): boolean {
-  return 'helpers' in values && tables === null && gaps.length + ignore.length === 0;
-}
 
 function decodeAccess(control: ControlAccess): ControlAccess {
   const entries = Object.entries(control).map(([key, access]) => {
@@ -123,10 +110,10 @@ export function decodeProfile(
         .map(([name, value]) => [plainText(name), String(value)]),
     );
   const forwarded = ({ links, views, control }: Forwarded): Forwarded => ({
-    control: control && decodeAccess(control),
+    control: decodeAccess(control),
     links: {
       networks: texts(links.networks),
-      bridges: texts(links.bridges ?? {}),
+      bridges: texts(links.bridges),
       withVips: list(links.withVips),
       named: list(links.named),
     },
@@ -142,8 +129,6 @@ export function decodeProfile(
   try {
     const { profile: it, digest, wallClockMs } = JSON.parse(text);
     const profile = {
-      method: Number(it.method) || Method.savedTables,
-      methodMax: Number(it.methodMax) || Method.savedTables,
       ignore: list(it.ignore).slice(0, IGNORED_TEXTS_MAX),
       basis: plainText(it.basis),
       values: texts(it.values),
@@ -151,12 +136,12 @@ export function decodeProfile(
       sets: texts(it.sets),
       forwarded: it.forwarded ? forwarded(it.forwarded) : null,
       isChanging: it.isChanging === true,
-      isListing: Boolean(it.isListing ?? awaitsFirstListing(it)),
+      isListing: it.isListing === true,
       blocklists: list(it.blocklists),
       vips: it.vips === null ? null : list(it.vips).flatMap((vip) => canonicalIp(vip) ?? []),
       interfaces: texts(it.interfaces),
       routes: list(it.routes),
-      protocols: list(it.protocols ?? []),
+      protocols: list(it.protocols),
       nat: texts(it.nat),
       gaps: list(it.gaps),
     };

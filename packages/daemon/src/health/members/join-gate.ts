@@ -23,8 +23,6 @@ type Outcome = 'passed' | 'unchecked' | { readonly failure: string };
 const unchecked = 'it has joined, and has not been compared with another firewall yet';
 /** The errors of this machine that count. Those of keepalived do not, because it is started or reloaded when the node is ready. */
 const ownErrors = ['kernel-events-off', 'settings-not-applied', 'sync-rules-missing'];
-/** These offer nothing to compare. */
-const olderRelease = /^0\.[12]\./;
 
 /** Keeps a firewall that has joined from becoming ready until its checks have passed once. A file carries that over a restart. */
 export class JoinGate {
@@ -137,5 +135,5 @@ async function differencesOf(
   const active = reachable.find(({ id }) => groups.some((it) => it.active === id));
   const model = active ?? reachable.find(({ ready }) => ready) ?? reachable[0];
   if (model === undefined) return null;
-  return olderRelease.test(model.version ?? '') ? [] : await comparison.differencesFrom(model.id);
+  return await comparison.differencesFrom(model.id);
 }

@@ -133,11 +133,6 @@ export const differenceKinds = {
         remedy: 'Wait for the listing. Large rulesets and sets can take a minute.',
       },
       'not-sent': { showAfterMs: 3_000 },
-      'older-release': {
-        isAdvice: true,
-        risksSessions: false,
-        remedy: 'Upgrade all members. Until then, compare the output of `nft list ruleset`.',
-      },
     },
     check: 'members.ruleset',
   },
