@@ -691,7 +691,7 @@ tests:
               summary: "A failure now may lose sessions"
               description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
               runbook: docs/operations/runbook.md#raftwallsessionsunsafe
-  - name: RaftwallSessionsUnsafe fires on a lone witness of release 0.4.0
+  - name: RaftwallSessionsUnsafe fires on a lone witness
     interval: 30s
     input_series:
       - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
@@ -745,21 +745,6 @@ tests:
       - { series: 'raftwall_planned_changes{instance="fw1"}', values: "0x40" }
     alert_rule_test:
       - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
-  - name: RaftwallCoverageLow fires on release 0.4.0
-    interval: 30s
-    input_series:
-      - series: 'raftwall_problem{instance="fw1",code="flows-not-replicated",severity="warning"}'
-        values: "1x40"
-      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "0.8x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallCoverageLow
-        exp_alerts:
-          - exp_labels: { severity: warning }
-            exp_annotations:
-              summary: "Some flows would not survive a failover"
-              description: "More than 1 % of the forwarded flows are not replicated. `raftwall doctor` names them."
-              runbook: docs/operations/runbook.md#raftwallcoveragelow
   - name: RaftwallSplitVip fires without a quorum, when no MASTER is fenced
     interval: 30s
     input_series:

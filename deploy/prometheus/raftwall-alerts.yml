@@ -136,7 +136,7 @@ groups:
           description: "Only the active node is ready. If it fails, established connections break."
           runbook: docs/operations/runbook.md#raftwallnostandby
       - alert: RaftwallCoverageLow
-        expr: 'max((raftwall_problem{code=~"flows-not-replicated"} and raftwall_problem{severity="error"}) or (raftwall_problem{code=~"flows-not-replicated"} and on (instance) (raftwall_coverage_ratio < 0.99 unless raftwall_planned_changes))) unless min(raftwall_trial + raftwall_witness) == 1'
+        expr: 'max(raftwall_problem{code=~"flows-not-replicated"} and raftwall_problem{severity="error"}) unless min(raftwall_trial + raftwall_witness) == 1'
         for: 5m
         labels:
           severity: "warning"

@@ -153,12 +153,8 @@ function withLevel(problems: string): string {
   return `label_replace(${problems}, "level", "$1", "severity", "(.*)")`;
 }
 
-/**
- * The warning is for flows that the operator has excluded, or for very few, so only the error fires.
- * Releases before 0.5.0, which lack `raftwall_planned_changes`, report every share as a warning.
- */
+/** The warning is for flows that the operator has excluded, or for very few, so only the error fires. */
 function coverageExpression(problems: string): string {
   const errors = `${problems} and raftwall_problem{severity="error"}`;
-  const older = `${problems} and on (instance) (raftwall_coverage_ratio < 0.99 unless raftwall_planned_changes)`;
-  return `max((${errors}) or (${older})) unless min(raftwall_trial + raftwall_witness) == 1`;
+  return `max(${errors}) unless min(raftwall_trial + raftwall_witness) == 1`;
 }

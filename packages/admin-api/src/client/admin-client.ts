@@ -288,7 +288,7 @@ export class AdminClient {
     return (await this.orderFlows({ query }, { all })).flows;
   }
 
-  /** `markFlows`, or without a mark `deleteFlows`, with the whole result. A daemon before release 0.5.0 reports only the count. */
+  /** `markFlows`, or without a mark `deleteFlows`, with the whole result. */
   async orderFlows(
     { query, mark }: { readonly query: ChangeQuery; readonly mark?: number },
     { all = false }: { readonly all?: boolean } = {},

@@ -43,7 +43,7 @@ const TrafficSchema = Type.Object(
       { description: 'Each interface that had live sessions, once for each address family.' },
     ),
   },
-  { description: 'Whether live sessions went on through the target. Absent before release 0.5.0.' },
+  { description: 'Whether live sessions went on through the target.' },
 );
 
 const ReportSchema = schemaOf<DrillReport>()(

@@ -129,12 +129,7 @@ const ProofField = Type.Optional(
   Type.Union(
     [
       Type.Object({
-        state: Type.Union([
-          Type.Literal('fresh'),
-          Type.Literal('pending'),
-          Type.Literal('failed'),
-          Type.Literal('unsupported'),
-        ]),
+        state: Type.Union([Type.Literal('fresh'), Type.Literal('pending'), Type.Literal('failed')]),
         ageMs: Nullable(Type.Number({ description: 'Of the last check that passed.' })),
         delayMs: Nullable(
           Type.Number({

@@ -72,7 +72,7 @@ async function localFiles(
   return { 'doctor.json': JSON.stringify(findings, null, 2), 'journal.txt': journal ?? '' };
 }
 
-/** Release 0.3.0 quotes lines of keepalived.conf. It may run on another member, or have written the journal. */
+/** Release 0.3.0 quotes lines of keepalived.conf. The journal may still have them. */
 export function withoutQuotedSecrets(name: string, text: string): string {
   const start = /(auth.?pass|unmatched quote in|the invalid loop)/;
   const rest = /\.jsonl?$/.test(name) ? /(?:[^"\\\n]|\\.)*/ : /.*/;

@@ -1,11 +1,5 @@
-import {
-  type AdminClient,
-  RefusedError,
-  type Timeline,
-  type TimelineQuery,
-} from '@raftwall/admin-api/client';
+import type { AdminClient, Timeline, TimelineQuery } from '@raftwall/admin-api/client';
 import type { Run } from '../context.ts';
-import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { printable } from '../output/printable.ts';
 import { timelineText } from '../output/timeline-text.ts';
@@ -23,7 +17,7 @@ export function events(options: PeriodOptions): Run {
     const reading = isWhole
       ? readAll(client, period)
       : client.timeline({ ...period, limit: newestShown });
-    const { events: list, truncated, warnings } = await reading.catch(explainOlderDaemon);
+    const { events: list, truncated, warnings } = await reading;
     if (json) await terminal.out(list.map((it) => `${printable(JSON.stringify(it))}\n`).join(''));
     else if (list.length === 0) await terminal.out('No events were recorded in this period.\n');
     else await terminal.out(timelineText(list, (style, text) => styled(terminal, style, text)));
@@ -49,13 +43,4 @@ async function readAll(client: AdminClient, period: TimelineQuery): Promise<Time
     if ((page.events[0]?.atMs ?? untilMs) >= untilMs) break;
   }
   return all;
-}
-
-function explainOlderDaemon(cause: unknown): never {
-  if (!(cause instanceof RefusedError) || cause.problem !== 'unknown-route') throw cause;
-  throw new CommandError(
-    'This raftwalld is older than 0.5.0, and stores no events',
-    'Run `raftwall failovers`, or ask a member that has been upgraded.',
-    { cause },
-  );
 }

@@ -55,7 +55,7 @@ export function natRules(
     if (silent.length > 0 && !isFresh) {
       throw new CommandError(
         `The loaded NAT rules of ${silent.join(', ')} are unknown, so a new range could overlap theirs`,
-        `Try again when raftwall status shows all members, upgraded and reachable. Or give --ranges ${count}, and load the rules on every firewall.`,
+        `Try again when raftwall status shows all members as reachable. Or give --ranges ${count}, and load the rules on every firewall.`,
       );
     }
     const ranges = planPorts(

@@ -11,8 +11,7 @@ export function coverageChecks({ coverage, active, health, trial }: NodeStatus):
     const trouble = {
       found: active === null ? 'no node is active' : `${active} has not reported its coverage`,
       meaning: 'it is not known which flows would survive a failover',
-      remedy:
-        'start keepalived and this release of raftwalld on the firewall that should be active',
+      remedy: 'start keepalived and raftwalld on the firewall that should be active',
     };
     return [failed('check-skipped', 'coverage', trouble)];
   }

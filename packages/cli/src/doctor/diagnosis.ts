@@ -177,7 +177,7 @@ function surveyFindings(report: SurveyReport | null, status: NodeStatus): Findin
   return [failed('check-skipped', 'survey', trouble)];
 }
 
-/** Null if it is refused: without a quorum, or by a daemon that does not know the question. */
+/** Null if it is refused, as it is without a quorum. */
 async function survey(client: AdminClient): Promise<SurveyReport | null> {
   return await client.survey().catch((cause: unknown) => {
     if (cause instanceof RefusedError) return null;

@@ -12,8 +12,7 @@ export function withHealth(
   status: NodeStatus,
   node: string | undefined,
 ): Finding[] {
-  if (status.health === undefined) return [...findings, olderDaemon(status)];
-  const { problems } = status.health;
+  const { problems } = status.health!;
   const inProgress = problems.filter((it) => it.inProgress);
   const kept = findings.filter((finding) => !inProgress.some((it) => isSame(it, finding, node)));
   const added = problems.filter(
@@ -78,19 +77,4 @@ function findingOf(problem: HealthProblem): Finding {
   const { code, reason, severity, message, cause, remedy } = problem;
   const fact = { code, ...(reason !== undefined && { reason }) };
   return { check: checkOf(problem), ...fact, severity, found: message, meaning: cause, remedy };
-}
-
-/** The package was upgraded, and the daemon has not been restarted. */
-function olderDaemon({ version, ready, witness, quorum, notReadyReason }: NodeStatus): Finding {
-  const state = quorum
-    ? ready || witness
-      ? null
-      : `is not ready: ${notReadyReason}`
-    : 'has no quorum';
-  return failed('check-skipped', state === null ? 'older-daemon' : 'older-daemon-not-ready', {
-    found: `raftwalld ${version} ${state ?? 'does not report its health'}`,
-    meaning:
-      'the running daemon is older than this command, so the cluster was checked only in part',
-    remedy: 'restart raftwalld',
-  });
 }

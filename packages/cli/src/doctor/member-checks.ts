@@ -14,16 +14,14 @@ const comparisons: readonly (readonly [check: string, prefix?: string])[] = [
 ];
 
 /** Which members were compared, and a line for each comparison without a problem. The problems are part of the health. */
-export function surveyChecks({ nodes }: SurveyReport, { health, members }: NodeStatus): Finding[] {
-  const isOlder = (node: string): boolean =>
-    /^0\.[12]\.0$/.test(members.find(({ id }) => id === node)?.version ?? '');
+export function surveyChecks({ nodes }: SurveyReport, { health }: NodeStatus): Finding[] {
   const silent = nodes
-    .filter(({ node, answered }) => !answered || isOlder(node))
-    .map(({ node, answered }) =>
+    .filter(({ answered }) => !answered)
+    .map(({ node }) =>
       failed('check-skipped', 'survey', {
-        found: answered ? `${node} runs an older release` : `${node} did not report its settings`,
+        found: `${node} did not report its settings`,
         meaning: 'it was not compared',
-        remedy: `check that raftwalld runs on ${node}, in the same version`,
+        remedy: `check that raftwalld runs on ${node}`,
       }),
     );
   const named = nodes.map(({ node }) => node).join(', ');
@@ -32,8 +30,7 @@ export function surveyChecks({ nodes }: SurveyReport, { health, members }: NodeS
     prefix === 'ruleset ' && health?.advice?.some(({ code }) => code === 'local-difference')
       ? ' for forwarded traffic'
       : '';
-  // A daemon that does not know whether sessions are safe compares nothing.
-  const passed = (health?.sessionsSafe === undefined ? [] : comparisons)
+  const passed = comparisons
     .filter(([check]) => !health?.problems.some((it) => checkOf(it) === check))
     .map(([check, prefix]) =>
       ok(

@@ -63,8 +63,6 @@ export interface Patient {
   readonly problems?: Parameters<typeof sampleStatus>[1];
   /** Changes the health, at each reading of the status. */
   readonly health?: () => Partial<NodeStatus['health']>;
-  /** The daemon is of release 0.1.0. */
-  readonly isOlder?: boolean;
   readonly survey?: Partial<SurveyReport> | Error;
 }
 
@@ -126,13 +124,7 @@ function hostOf(patient: Patient): Host {
   };
 }
 
-function clientOf({
-  status = {},
-  survey = {},
-  problems,
-  isOlder,
-  health: changes,
-}: Patient): AdminClient {
+function clientOf({ status = {}, survey = {}, problems, health: changes }: Patient): AdminClient {
   const client: Pick<AdminClient, 'status' | 'survey'> = {
     status: async () => {
       if (status instanceof Error) throw status;
@@ -141,7 +133,7 @@ function clientOf({
         { members: allReachable, coverage, ...status },
         problems,
       );
-      return isOlder ? rest : { ...rest, health: { ...health!, ...changes?.() } };
+      return { ...rest, health: { ...health!, ...changes?.() } };
     },
     survey: async () => {
       if (survey instanceof Error) throw survey;

@@ -499,12 +499,6 @@ describe('doctor', () => {
       ['error daemon.health'],
       /^keepalived is not running on fw3/,
     ],
-    ['an older daemon', { isOlder: true }, ['warning daemon.health']],
-    [
-      'an older daemon without a quorum',
-      { isOlder: true, status: { quorum: false } },
-      ['error daemon.health', 'warning members.survey'],
-    ],
     ['nothing in a pair', { status: { members: allReachable.slice(0, 2) } }, []],
     [
       'two masters',

@@ -81,7 +81,7 @@ it.each([
   expect(redactedText(top) + JSON.stringify(conf.remarks) + diff).not.toContain('XYZZY');
 });
 
-it('a bug report hides the passwords that a member of release 0.3.0 sends', () => {
+it('a bug report hides the passwords that release 0.3.0 has logged', () => {
   expect(withoutQuotedSecrets('keepalived.conf', 'auth_type PASS; auth_pass a\\\n}')).toBe(
     'auth_type PASS; auth_pass (hidden)\n}',
   );

@@ -42,10 +42,10 @@ describe('the cards', { tags: ['long'] }, () => {
     expect(await page.locator('[data-firewall=fw1] li:visible').count()).toBe(200);
   });
 
-  it('raise no alarm for a member of 0.4.0', async () => {
-    const { page } = await openScene('a member of 0.4.0');
+  it('raise no alarm for a member of another release, or without network checks', async () => {
+    const { page } = await openScene('a member of 0.5.0 without network checks');
     expect(await textOf(page, '[data-firewall=fw2][data-tone=good]')).toMatch(
-      /release 0\.4\.0.*does not check networks/,
+      /release 0\.5\.0.*No network checks are reported/,
     );
     expect(await page.locator('.cards :is(.bad, .warning)').count()).toBe(0);
   });

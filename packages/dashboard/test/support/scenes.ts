@@ -124,8 +124,8 @@ export const scenes = {
   'a dead port': () => deadPort(2),
   'different rules': () => rulesDiffer(['fw1'], ['fw2']),
   '200 interfaces': () => deadPort(200),
-  'a member of 0.4.0': () =>
-    cluster([{}, { version: '0.4.0', paths: undefined, addresses: ['10.0.0.3'] }]),
+  'a member of 0.5.0 without network checks': () =>
+    cluster([{}, { version: '0.5.0', paths: undefined, addresses: ['10.0.0.3'] }]),
   'long names and unreplicated flows': () =>
     cluster(
       [

@@ -39,16 +39,16 @@ describe('the health', () => {
     }
   });
 
-  it('shows the version of each reachable member, also of release 0.2.0, which sends none', async () => {
+  it('shows the version of each reachable member', async () => {
     const { clock, fw1, fw2, fw3 } = await watchedCluster();
     const versions = () => fw1.admin.status().members.map(({ version }) => version);
     const own = fw1.admin.status().version;
     expect(versions()).toEqual([own, own, own]);
     fw3.node.connected = false;
     await clock.advance(2_500);
-    const { version: _, ...older } = fw2.admin.board.reportOf('fw2')!;
-    fw1.admin.board.onNote('fw2', encodeReport(older, 0));
-    expect(versions()).toEqual([own, '0.2.0', null]);
+    const newer = { ...fw2.admin.board.reportOf('fw2')!, version: '9.0.0' };
+    fw1.admin.board.onNote('fw2', encodeReport(newer, 0));
+    expect(versions()).toEqual([own, '9.0.0', null]);
   });
 
   it('shows a dead member as unknown, and logs its loss and its return once', async () => {
@@ -399,7 +399,7 @@ describe("a member's report", () => {
     { ...empty, index: 1, notReadyReason: [] },
   ])('%j is none', (value) => expect(decode(value)).toBeNull());
 
-  it('shows a missing set to an older release only with its alarm', () => {
+  it('has a missing set apart until its alarm', () => {
     const problems = [problem('set-missing', 'fw2', 'gone')];
     for (const alarms of [[], problems]) {
       const bytes = encodeReport({ ...empty, problems }, 1, {}, alarms);

@@ -205,9 +205,9 @@ describe('the proof', () => {
 });
 
 describe('the proofs that a member has received', () => {
-  const members = (featureLevel = 3) => [
-    { id: 'fw1', state: 'active', reachable: true, featureLevel },
-    { id: 'fw2', state: 'standby', reachable: true, featureLevel: 3 },
+  const members = [
+    { id: 'fw1', state: 'active', reachable: true },
+    { id: 'fw2', state: 'standby', reachable: true },
   ];
 
   it('fail when none comes', async () => {
@@ -225,14 +225,7 @@ describe('the proofs that a member has received', () => {
       ['fw1', { atMs: 6_000, proofs }],
       ['fw2', { atMs: 6_000, proofs: {} }],
     ]);
-    const stateAt = (ms: number) => withProofs(members(), all, ms)[1].proof.state;
+    const stateAt = (ms: number) => withProofs(members, all, ms)[1].proof.state;
     expect([6_000, 10_000, 10_001].map(stateAt)).toEqual(['fresh', 'fresh', 'failed']);
-  });
-
-  it('name an older release', () => {
-    expect(withProofs(members(2), new Map(), 0)[1].proof).toMatchObject({
-      state: 'unsupported',
-      failure: 'fw1 runs a release before 0.3.0',
-    });
   });
 });

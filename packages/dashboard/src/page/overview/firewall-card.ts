@@ -76,6 +76,5 @@ function whyUnchecked({ member, status }: CardModel): string {
   if (!member.reachable) return 'The state of its networks is unknown.';
   if (status.witness) return "A witness receives no network checks. Open a firewall's dashboard.";
   if (member.paths) return 'The active firewall has not named any network to check.';
-  if (/^0\.[1-4]\./.test(member.version ?? '')) return 'Its release does not check networks.';
   return 'No network checks are reported. See cluster.pathChecks.';
 }

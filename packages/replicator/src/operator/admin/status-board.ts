@@ -16,13 +16,7 @@ import { quorumText, silentMsMax } from '../health/facts/quorum.ts';
 import { forwardingStandbys } from '../health/facts/traffic.ts';
 import { emptyMemory, healthOf, judge } from '../health/judge/judge.ts';
 import { problem } from '../health/registry/problems.ts';
-import {
-  decodeReport,
-  encodeReport,
-  lossyModesOf,
-  type Report,
-  versionOf,
-} from '../health/report.ts';
+import { decodeReport, encodeReport, lossyModesOf, type Report } from '../health/report.ts';
 import type { Health, Problem } from '../views/health.ts';
 import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
 import type { AdministeredNode, KernelSide } from './administered-node.ts';
@@ -389,7 +383,7 @@ export class StatusBoard {
       level: reachable && known?.level === true,
       addresses: known?.addresses ?? [],
       featureLevel: known?.featureLevel ?? 0,
-      version: reachable ? versionOf(report, known?.featureLevel) : null,
+      version: reachable ? (report?.version ?? null) : null,
       state: reachable ? part : 'unknown',
       vrrp: report?.vrrp ?? {},
       vrrpPriorities: report?.priorities ?? {},

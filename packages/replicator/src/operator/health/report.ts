@@ -14,12 +14,12 @@ type GroupsFault = PathFault & { readonly groups: readonly string[] };
 export interface Report {
   /** Release 0.2.0 lacks it. */
   readonly version?: string;
-  /** The digest of the rules and settings that members compare. Release 0.2.0 lacks it. */
+  /** The digest of the rules and settings that members compare. */
   readonly profile?: string | undefined;
   /** Its daemon has just started, so a failed proof may be from before. */
   readonly isStarting?: boolean;
   readonly notReadyReason: string | null;
-  /** The same as a fact. Releases before 0.5.0 lack this and the next four. */
+  /** The same as a fact. */
   readonly notReady?: FactDetails | undefined;
   readonly plans?: readonly PlanKind[];
   /** Its kernel has not finished a check that another firewall has asked for. */
@@ -76,7 +76,6 @@ function rankOf(found: Problem): number {
   return found.severity === 'error' || risksSessions ? 0 : 1;
 }
 
-/** Releases before 0.5.0 neither send nor read the details. */
 type SentProblem = [code: string, message: string, details?: FactDetails];
 
 function sentProblem(found: Problem): SentProblem {
@@ -90,7 +89,7 @@ function sentProblem(found: Problem): SentProblem {
  * Until it fits, remedies are left out, and then problems. The least severe go first.
  *
  * @param index up to which its kernel has the log
- * @param alarms The raised ones. Releases before 0.5.0 show a problem at once, so one that still has long to wait is sent apart.
+ * @param alarms The raised ones. A problem that still has long to wait for its alarm is sent apart.
  */
 export function encodeReport(
   report: Report,
@@ -178,12 +177,6 @@ export function decodeReport(
   } catch {
     return null;
   }
-}
-
-/** The version of a reachable member. The first two releases do not send it: 0.2.0 has a report without it, and 0.1.0 has no report. */
-export function versionOf(report: Report | null, featureLevel: number | undefined): string | null {
-  if (report !== null) return report.version ?? '0.2.0';
-  return featureLevel === 1 ? '0.1.0' : null;
 }
 
 function detailsOf({ reason, peers, remedy }: FactDetails = {}): FactDetails {

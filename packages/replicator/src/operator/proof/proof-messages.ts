@@ -32,9 +32,6 @@ export interface ProofFailure {
 /** A flow that takes longer counts as missing. */
 export const proofDeadlineMs = 1_000;
 
-/** Members of this feature level answer. */
-export const proofFeatureLevel = 3;
-
 /** More than two full TCP segments, so that a link that drops large packets cannot pass. */
 const padding = new Uint8Array(3_072);
 

@@ -4,7 +4,7 @@ import type { NodeContext } from '../../log/node-context.ts';
 import type { PeerMessage } from '../../table/relay/messages.ts';
 import type { ProofResult } from '../views/health.ts';
 import { FlowSample, type FlowSampleDependencies } from './flow-sample.ts';
-import { type ProofFailure, proofDeadlineMs, proofFeatureLevel } from './proof-messages.ts';
+import { type ProofFailure, proofDeadlineMs } from './proof-messages.ts';
 import { StandbyProof } from './standby-proof.ts';
 import type { SyntheticEntry } from './synthetic-entry.ts';
 
@@ -106,8 +106,8 @@ export class Prover {
     this.#standbys = new Map();
     const epochs = state.groups().map(({ epoch }) => epoch);
     for (const member of carries ? state.members() : []) {
-      const { id, ready, featureLevel, kernelIncarnation } = member;
-      if (id === this.#node || isWitness(member) || featureLevel < proofFeatureLevel) continue;
+      const { id, ready, kernelIncarnation } = member;
+      if (id === this.#node || isWitness(member)) continue;
       const basis = `${isActive()} ${epochs} ${ready} ${kernelIncarnation}`;
       const known = before.get(id);
       this.#standbys.set(id, known?.basis === basis ? known : { basis, proof: this.#begin(id) });

@@ -80,8 +80,8 @@ export interface ProofResult {
 }
 
 export interface Proof extends ProofResult {
-  /** `pending`: the first check is under way. `unsupported`: one of the two firewalls runs an older release. */
-  readonly state: 'fresh' | 'pending' | 'failed' | 'unsupported';
+  /** `pending`: the first check is under way. */
+  readonly state: 'fresh' | 'pending' | 'failed';
 }
 
 /** Why the active node changed. */

@@ -12,7 +12,7 @@ import { type Traffic, trafficOf } from './traffic.ts';
 
 /** What the status itself does not show. */
 export interface Evidence {
-  /** Of this node and the reachable members, by id. A member of release 0.1.0 sends none. */
+  /** Of this node and the reachable members, by id. */
   readonly reports: ReadonlyMap<string, Report>;
   /** One for each member with a `connectionError`. */
   readonly connections: readonly Problem[];
@@ -133,10 +133,9 @@ function proofProblems({ members, quorum }: NodeStatus, able: readonly string[])
   const peers = members.filter(({ state }) => state === 'active').map(({ id }) => id);
   return standbys.flatMap(({ id, proof }) => {
     if (!proof || proof.state === 'fresh') return [];
-    const code = proof.state === 'unsupported' ? 'proof-unsupported' : 'proof-failed';
     const reason = proof.state === 'pending' ? 'pending' : proof.reason;
     const failure = proof.failure ?? 'the active node reports no check';
-    return problem(code, id, `There is no proof that ${id} has the flows: ${failure}.`, {
+    return problem('proof-failed', id, `There is no proof that ${id} has the flows: ${failure}.`, {
       reason,
       peers,
     });
@@ -160,13 +159,10 @@ function readinessProblems(status: NodeStatus, { reports }: Evidence): Problem[]
   ];
 }
 
-/** Release 0.1.0 has feature level 1, and sends no report. */
 function mismatchProblems({ members }: NodeStatus, { reports }: Evidence): Problem[] {
   const firewalls = members.filter(({ reachable, witness }) => reachable && !witness);
   const set = firewalls.filter(({ id }) => reports.get(id)?.asymmetric);
-  const unset = firewalls.filter(
-    ({ id, featureLevel }) => !(reports.get(id)?.asymmetric ?? featureLevel !== 1),
-  );
+  const unset = firewalls.filter(({ id }) => reports.get(id)?.asymmetric === false);
   if (set.length === 0 || unset.length === 0) return [];
   const [on, off] = [set, unset].map((some) => listText(some.map(({ id }) => id)));
   const text = `replication.asymmetric is set on ${on}, but not on ${off}.`;

@@ -1,4 +1,4 @@
-import { type ProofFailure, proofFeatureLevel } from '../../proof/proof-messages.ts';
+import type { ProofFailure } from '../../proof/proof-messages.ts';
 import type { Proof, ProofResult } from '../../views/health.ts';
 import type { MemberStatus } from '../../views/status.ts';
 
@@ -29,7 +29,7 @@ export function withProofs(
   return members.map((member) => {
     const found = proofOf(member, members, all, nowMs);
     // Until a member that has returned sends a report, its proof and its readiness in the log may be from before.
-    const isUnconfirmed = found !== null && found.state !== 'unsupported' && !all.has(member.id);
+    const isUnconfirmed = found !== null && !all.has(member.id);
     const isOutdated = isUnconfirmed || (found?.state === 'failed' && isStarting(member.id));
     const proof: Proof | null = isOutdated ? { ...none, state: 'pending' } : found;
     return { ...member, proof };
@@ -45,10 +45,6 @@ function proofOf(
   if (member.witness || member.trial || !member.reachable) return null;
   const others = members.filter(({ id, reachable }) => reachable && id !== member.id);
   const actives = others.filter(({ state }) => state === 'active');
-  const older = [member, ...actives].find((it) => it.featureLevel < proofFeatureLevel);
-  if (older && actives.length > 0) {
-    return { ...none, state: 'unsupported', failure: `${older.id} runs a release before 0.3.0` };
-  }
   const required = actives.map(({ id }) => resultOf(all.get(id), member.id, nowMs));
   const reported = others.map(({ id }) => resultOf(all.get(id), member.id, nowMs));
   const [ageMs, delayMs] = [worst(required, 'ageMs'), worst(required, 'delayMs')];

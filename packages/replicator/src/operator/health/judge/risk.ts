@@ -24,7 +24,7 @@ export function riskOf(
   if (groups.some((it) => it.isHandingOver))
     return 'A failure during the hand-over may lose sessions.';
   const risks = problems.filter((it) => rowOf(it).risksSessions);
-  const found = risks.filter((it) => !rowOf(it).isAwaited && it.code !== 'proof-unsupported');
+  const found = risks.filter((it) => !rowOf(it).isAwaited);
   if (found.some(({ code }) => code !== 'flows-not-replicated'))
     return 'A failure now may lose sessions.';
   const unproven = members

@@ -72,16 +72,6 @@ export const flowKinds = {
     ],
     reasons: proofReasons,
   },
-  'proof-unsupported': {
-    severity: 'warning',
-    title: 'An older release cannot prove replication',
-    isSelfExplanatory: true,
-    cause:
-      'Flows are replicated as before, but releases before 0.3.0 cannot confirm that a standby has them in its kernel.',
-    remedy: 'Upgrade all firewalls.',
-    needsQuorum: true,
-    risksSessions: true,
-  },
   'flows-not-replicated': {
     severity: 'warning',
     title: 'Some flows are not replicated',
@@ -166,7 +156,7 @@ export const flowKinds = {
     severity: 'error',
     title: 'The firewalls differ in replication.asymmetric',
     cause:
-      'With this key, a firewall asks the others for the flow of an unknown reply. A firewall that lacks the key, or runs release 0.1.0, neither asks nor answers. Sessions on asymmetric paths are delayed or do not open.',
+      'With this key, a firewall asks the others for the flow of an unknown reply. A firewall that lacks the key neither asks nor answers. Sessions on asymmetric paths are delayed or do not open.',
     remedy: 'Set the same value on every firewall, and restart raftwalld on one at a time.',
     risksSessions: true,
   },

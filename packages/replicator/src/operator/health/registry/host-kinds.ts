@@ -295,9 +295,9 @@ export const hostKinds = {
   'check-skipped': {
     severity: 'warning',
     title: 'A check could not be made',
-    cause: 'It needs root, a missing program, a quorum, an active node or a newer raftwalld.',
+    cause: 'It needs root, a missing program, a quorum or an active node.',
     remedy:
-      'Become root, install nftables and util-linux, and start the same release of raftwalld on all members. Then repeat the command.',
+      'Become root, install nftables and util-linux, and start raftwalld on all members. Then repeat the command.',
     isDoctorOnly: true,
     risksSessions: false,
     reasons: {
@@ -307,8 +307,6 @@ export const hostKinds = {
       rules: { localCheck: 'ruleset.read' },
       survey: { localCheck: 'members.survey' },
       ...checksOf('keepalived', ['script-user', 'selinux']),
-      'older-daemon': {},
-      'older-daemon-not-ready': { severity: 'error' },
     },
   },
 } as const satisfies Record<string, ProblemKind>;

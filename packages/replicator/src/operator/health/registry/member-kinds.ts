@@ -69,7 +69,7 @@ export const memberKinds = {
     title: 'A member is connected in one direction only',
     isSelfExplanatory: true,
     cause:
-      'The member port is blocked in one direction. Each member must be able to connect to every other member. If the others run an older release, the cause can also be that this node has not been added as a member.',
+      'The member port is blocked in one direction. Each member must be able to connect to every other member.',
     remedy: 'Accept TCP to the member port from all other members, on every firewall.',
     isConnection: true,
     showAfterMs: momentMs,
