@@ -26,7 +26,7 @@ class TokenExistsError extends Error {
 
 /**
  * Creates and revokes API tokens for the whole cluster. A change goes into the log, and also directly to each member: that works
- * without a quorum, and with release 0.2.0.
+ * without a quorum.
  */
 export class ApiTokens {
   readonly #context: EnrollmentContext;
@@ -88,7 +88,7 @@ export class ApiTokens {
    */
   async receive(change: Change, requireMember: () => void): Promise<Answer> {
     const { sync, store } = this.#parts;
-    const record = change.record ?? this.#recordOf(change);
+    const { record } = change;
     if (!isUsable(record) || record.type !== 'api')
       throw new SetupRefusal('The token is not valid.');
     const existed = this.#hasOther(record);
@@ -100,12 +100,6 @@ export class ApiTokens {
     if (change.isNew) return { url: null, existed: !(await this.#commitIfFree(record)) };
     await store.merge([record]);
     return { url: this.#url(), existed };
-  }
-
-  /** Each receiver numbers a change from release 0.2.0 itself. Their clocks could put a revocation before its token. */
-  #recordOf({ name, entry }: Change): TokenRecord {
-    const details = entry === null ? '' : JSON.stringify({ entry, createdBy: null });
-    return { type: 'api', name, version: this.#nextVersion(name), details };
   }
 
   /**
@@ -142,7 +136,7 @@ export class ApiTokens {
     const { node, leader, members } = this.#context.node.status();
     const other = members.find(({ id }) => id === leader && id !== node);
     if (other === undefined) return await this.#commitIfFree(record);
-    const change = { ...changeOf(record), isNew: true };
+    const change = { record, isNew: true };
     try {
       return !(await ask(await contactOf(this.#context, other), 'apiToken', change)).existed;
     } catch (error) {
@@ -173,13 +167,12 @@ export class ApiTokens {
   async #spread(record: TokenRecord, hasQuorum: boolean): Promise<ApiTokenDelivery[]> {
     const existed = this.#hasOther(record);
     await this.#parts.store.merge([record]);
-    const change = changeOf(record);
     const isCommitted = hasQuorum && this.#context.tokenLog.commit(record);
     const { node, members } = this.#context.node.status();
     const deliver = async (id: string, member: MemberStatus | null): Promise<ApiTokenDelivery> => {
       try {
         if (member === null) return { id, url: this.#url(), existed, error: null };
-        const answer = await ask(await contactOf(this.#context, member), 'apiToken', change);
+        const answer = await ask(await contactOf(this.#context, member), 'apiToken', { record });
         return { id, ...answer, error: null };
       } catch (error) {
         // One that is connected and fails may lack the CA's key, and then ignores the records.
@@ -213,8 +206,4 @@ export class ApiTokens {
     const host = isWildcard(api.listen.host) ? node.listen.host : api.listen.host;
     return `${api.tls ? 'https' : 'http'}://${endpointOf(host, api.listen.port).text}/`;
   }
-}
-
-function changeOf(record: TokenRecord): Change {
-  return { name: record.name, entry: detailsOf<ApiDetails>(record)?.entry ?? null, record };
 }

@@ -23,8 +23,7 @@ export class TokenSync {
   poll(): void {
     void this.#read();
     if (this.#isCommitting || this.#store.records.revision === this.#committedRevision) return;
-    const { tokenLog, node } = this.#context;
-    if (tokenLog.isAgreed && node.status().quorum) void this.#commit();
+    if (this.#context.node.status().quorum) void this.#commit();
   }
 
   /** @returns Whether the store has every record that was committed before the call. It needs a quorum. */

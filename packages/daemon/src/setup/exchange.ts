@@ -42,12 +42,10 @@ export interface Exchanges {
   readonly change: [request: MemberChange, answer: null];
   /** From a member: whether the receiver accepts an API token of this name. */
   readonly hasApiToken: [request: { readonly name: string }, answer: boolean];
-  /** From a member. A null `entry` revokes the token. Release 0.2.0 neither sends nor reads `record`. */
+  /** From a member. A record without details revokes the token. */
   readonly apiToken: [
     request: {
-      readonly name: string;
-      readonly entry: string | null;
-      readonly record?: TokenRecord;
+      readonly record: TokenRecord;
       /** For the leader: commit the record only if its name is free. `existed` is true if it is not. */
       readonly isNew?: boolean;
     },
@@ -84,7 +82,7 @@ export async function ask<Kind extends keyof Exchanges>(
   socket.setTimeout(connectTimeoutMs, () => socket.destroy(new Error('no answer')));
   socket.once('secureConnect', () => {
     if (socket.alpnProtocol !== SETUP_PROTOCOL) {
-      socket.destroy(new Error('it has no peers.tls.caKey, or is an older raftwalld'));
+      socket.destroy(new Error('it has no peers.tls.caKey'));
     } else socket.setTimeout(answerTimeoutMs).write(`${JSON.stringify({ kind, request })}\n`);
   });
   try {
