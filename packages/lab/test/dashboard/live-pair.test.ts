@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
 import type { WatchedPage } from '../../../dashboard/test/support/watched-page.ts';
-import { type Firewall, hasCommit, olderTree, plan } from '../../src/index.ts';
+import { type Firewall, plan } from '../../src/index.ts';
 import { gatewaySite } from '../reach/gateway-site.ts';
-import { releases } from '../release/releases.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { checkPicture, DESK, PHONE, withPage } from './with-page.ts';
 
@@ -82,26 +81,3 @@ it('a pair goes through a dead port and a power loss', () =>
       expect(await searchAndExplain(page, fw2)).toContain('no. No other firewall is reachable');
     });
   }));
-
-it('beside a MASTER of 0.4.0, search and explain work, and no card is red', async ({ skip }) => {
-  const { commit } = releases.find(({ version }) => version === '0.4.0');
-  skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
-  await withCluster(
-    gatewaySite({ rule: natRule }),
-    async (cluster) => {
-      const [older, newer] = cluster.firewalls;
-      await cluster.openSessions({ sessions: 5 });
-      await withPage(newer, async ({ page, faults }) => {
-        await shows(page, '[data-firewall=fw1]', /carries the traffic.*release 0\.4\.0/);
-        await shows(page, '#survival', '100 % would survive');
-        expect(await page.locator('.cards :is(.bad, .warning)').count()).toBe(0);
-        expect(await searchAndExplain(page, older)).toContain('yesIn kernelfw1 and fw2');
-        await page.locator('#filter').fill(plan.hostA);
-        await shows(page, '#unreplicated-note', 'fw1 runs an older release');
-        // The browser logs each of these refusals.
-        expect([...new Set(faults.splice(0))]).toEqual([expect.stringContaining('status of 501')]);
-      });
-    },
-    async (cluster) => cluster.firewall('fw1').raftwall.install(await olderTree(commit)),
-  );
-});

@@ -5,8 +5,8 @@ import type { Clock } from '../ports.ts';
 export interface TakeState {
   /** It has succeeded in the current epoch. */
   readonly hasTaken: boolean;
-  /** It runs now. Null if that is not known. */
-  readonly isTaking: boolean | null;
+  /** It runs now. */
+  readonly isTaking: boolean;
   /** The node is active, and its last `take` is still to finish. */
   readonly isPending: boolean;
 }
@@ -20,14 +20,14 @@ export interface HookPeersDependencies {
 
 const topic = 'hook';
 
-/** The questions between the hooks of two nodes. Release 0.3.0 sends an empty question, and only the first byte of the answer. */
+/** The questions between the hooks of two nodes. */
 export class HookPeers {
   readonly #dependencies: HookPeersDependencies;
 
   constructor(dependencies: HookPeersDependencies) {
     this.#dependencies = dependencies;
     dependencies.questions.serve(topic, async (body) => {
-      const ageMs = body.length < 8 ? Number.POSITIVE_INFINITY : Buffer.from(body).readDoubleBE();
+      const ageMs = Buffer.from(body).readDoubleBE();
       const { hasTaken, isTaking, isPending } = dependencies.answer(ageMs);
       return Uint8Array.from([hasTaken, isTaking, isPending], Number);
     });
@@ -49,8 +49,6 @@ export class HookPeers {
         .finally(cancel);
     });
     if (answer === undefined) return null;
-    const hasTaken = answer[0] === 1;
-    const isTaking = answer.length > 1 || hasTaken ? answer[1] === 1 : null;
-    return { hasTaken, isTaking, isPending: answer[2] === 1 };
+    return { hasTaken: answer[0] === 1, isTaking: answer[1] === 1, isPending: answer[2] === 1 };
   }
 }

@@ -1,11 +1,8 @@
-import { pack } from 'msgpackr';
 import { expect, it } from 'vitest';
-import { packFlows } from '../../src/flows/packed-flows.ts';
-import { ExplainTopic } from '../../src/operator/checks/explain-answers.ts';
 import { flowOf } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
-it('the filter endpoints is refused wherever an older member would ignore it', async () => {
+it('the filter endpoints selects flows to explain, but none to delete', async () => {
   const { clock, fw1, fw2 } = await watchedCluster();
   const outcomeOf = async (request: Promise<unknown>) => {
     const outcome = request.catch((error) => error);
@@ -17,9 +14,4 @@ it('the filter endpoints is refused wherever an older member would ignore it', a
   const query = { endpoints: '2' };
   expect(await outcomeOf(fw2.admin.explain(query))).toMatchObject({ matched: 1 });
   expect(await outcomeOf(fw1.admin.deleteFlows(query))).toMatchObject({ code: 'unsupported' });
-
-  const olderAnswer = pack({ count: 2, flows: packFlows(flows), reasons: [null, null] });
-  fw1.node.replicator.parts.questions.serveRead(ExplainTopic.match, async () => olderAnswer);
-  expect(await outcomeOf(fw2.admin.explain(query))).toMatchObject({ code: 'unsupported' });
-  expect(await outcomeOf(fw2.admin.explain({ dport: 22 }))).toMatchObject({ matched: 2 });
 });

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { parseAddress } from '../../src/flows/address.ts';
-import { findingsIn } from '../../src/operator/checks/explain-answers.ts';
 import { factsOf } from '../../src/operator/health/facts/cluster-facts.ts';
 import { emptyMemory, judge } from '../../src/operator/health/judge/judge.ts';
 import { problem } from '../../src/operator/health/registry/problems.ts';
@@ -58,10 +57,6 @@ describe('the findings on the path of a flow', () => {
     };
     const findings = new FlowFindings([finding(subject, name, network)], counterparts, { route });
     expect(findings.of(flow)).toHaveLength(count);
-  });
-
-  it('an older release answers without any', () => {
-    expect(findingsIn(Uint8Array.of(1, 1), 2)).toEqual([]);
   });
 });
 

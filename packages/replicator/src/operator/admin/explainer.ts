@@ -65,8 +65,7 @@ export class Explainer {
       return await throughLog(this.#askCluster(query));
     } catch (error) {
       const { flows } = this.#node.parts;
-      const isUnanswered = error instanceof RefusalError && error.code !== 'unsupported';
-      if (!isUnanswered || !flows?.groupsInCharge().length) throw error;
+      if (!(error instanceof RefusalError) || !flows?.groupsInCharge().length) throw error;
       return this.#explainAlone(await flows.match(query));
     }
   }
@@ -149,12 +148,7 @@ export class Explainer {
       if (answer === undefined) {
         throw new RefusalError('not-ready', `the active node ${active} did not answer in time`);
       }
-      const matches = unpack(answer) as Matches;
-      if (query.endpoints !== undefined && !matches.knowsEndpoints) {
-        const message = `the active node ${active} runs an older release; filter by src, dst, sport or dport`;
-        throw new RefusalError('unsupported', message);
-      }
-      return { ...matches, active };
+      return { ...(unpack(answer) as Matches), active };
     });
   }
 }

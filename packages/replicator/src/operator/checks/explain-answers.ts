@@ -10,7 +10,7 @@ import { compileQuery } from '../views/flow-view.ts';
 import type { LossReason } from '../views/reasons.ts';
 import { type CensusDependencies, uncoveredReason } from './census.ts';
 
-/** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has: a byte for each, with bit 0 and above it the bits of `Seen`. From release 0.5.0 on, `SentFindings` follow. */
+/** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has: a byte for each, with bit 0 and above it the bits of `Seen`. `SentFindings` follow. */
 export const ExplainTopic = { match: 'match', has: 'has' } as const;
 
 /** The body of an answer to `match`. */
@@ -21,8 +21,8 @@ export interface Matches {
   readonly flows: Uint8Array;
   /** For each listed flow: why it is not replicated, or null. */
   readonly reasons: readonly (LossReason | null)[];
-  /** Absent before release 0.5.0, where the filter `endpoints` is ignored. */
-  readonly knowsEndpoints?: boolean;
+  /** Release 0.5.0 refuses the filter `endpoints` without it. */
+  readonly knowsEndpoints: true;
 }
 
 /** Those on the path of one flow; null if the firewall runs no path checks. */
@@ -66,9 +66,8 @@ function sentFindings(all: readonly FindingsOnPath[]): SentFindings {
   return [findings, byFlow.map((own) => own?.map((it) => findings.indexOf(it)) ?? null)];
 }
 
-/** By flow, from an answer to `has`. It is empty for an older release. */
+/** By flow, from an answer to `has`. */
 export function findingsIn(answer: Uint8Array, flows: number): FindingsOnPath[] {
-  if (answer.length <= flows) return [];
   const [findings, byFlow] = unpack(answer.subarray(flows)) as SentFindings;
   return byFlow.map((positions) => positions?.flatMap((at) => findings[at] ?? []) ?? null);
 }
