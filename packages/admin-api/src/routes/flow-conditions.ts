@@ -31,7 +31,7 @@ export const conditions = {
   ),
 };
 
-/** For the routes that only read. An older member would ignore `endpoints` in a delete, and delete every flow. */
+/** For the routes that only read. */
 export const searchConditions = {
   ...conditions,
   endpoints: Type.Optional(

@@ -56,7 +56,7 @@ const entries = list<SetOption>(
   { min: 0, max: 64 },
 );
 
-/** An empty list reads as no section, which a member of an older release would refuse when it joins. */
+/** An empty list reads as no section. */
 export const setList: Reader<readonly SetOption[] | null> = {
   ...entries,
   read(value, at, faults) {

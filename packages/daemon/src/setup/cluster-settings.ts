@@ -64,7 +64,7 @@ export function sharedSections(config: DaemonConfig): SharedSections {
   const { node, peers, api, log, cluster, capture, ...rest } = writtenConfig(config) as Section;
   const { members, pathChecks = 'move', ...shared } = cluster as Section;
   const { gatherMs, ...sharedCapture } = capture as Section;
-  // Releases before 0.5.0 reject the key, so its default is left out.
+  // The default is left out, or `join` of release 0.5.0 would write it into the new firewall's file.
   return {
     cluster: { ...shared, ...(pathChecks !== 'move' && { pathChecks }) },
     capture: sharedCapture,

@@ -35,7 +35,7 @@ export interface SourceNat {
   readonly omitted: number;
 }
 
-/** The host fact that has a `SourceNat` as JSON. Witnesses and release 0.1.0 lack it. */
+/** The host fact that has a `SourceNat` as JSON. Witnesses lack it. */
 export const SOURCE_NAT_FACT = 'sourceNat';
 
 /** @returns Null if the member has not reported its rules. */

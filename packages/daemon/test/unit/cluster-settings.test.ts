@@ -16,7 +16,7 @@ it.each([
   ['move', {}],
   ['report', { pathChecks: 'report' }],
   ['off', { pathChecks: 'off' }],
-])('a join gets pathChecks %s unless it is the default, which 0.4.0 would reject', (mode, sent) => {
+])('a join gets pathChecks %s unless it is the default', (mode, sent) => {
   const { config } = parseConfig(`
 cluster: { name: a, members: [{ id: a, address: 127.0.0.1 }], pathChecks: ${mode} }
 node: { id: a }

@@ -22,6 +22,6 @@ it('a value beyond the limit is an error that names the key', () => {
   );
 });
 
-it('a firewall that joins does not get the value, which an older release would reject', () => {
+it('a firewall that joins does not get the value', () => {
   expect(sharedSections(configWith('gatherMs: 10')).capture).not.toHaveProperty('gatherMs');
 });

@@ -25,7 +25,7 @@ import { replyMs, retryMs, roundMs } from './pace.ts';
 import { ReachPeers } from './reach-peers.ts';
 import { StandbyRoutes } from './standby-routes.ts';
 
-/** How long a standby waits for the paths of an active node. One that sends nothing at all runs an older release, or has the checks off. */
+/** How long a standby waits for the paths of an active node. One that sends nothing at all has the checks off. */
 const awaitMs = { silent: 1_000, otherwise: 10_000 } as const;
 /** So long after a change of the VRRP state, the notify scripts are done. */
 const scriptsDoneMs = 30_000;

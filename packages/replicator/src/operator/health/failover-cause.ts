@@ -75,7 +75,7 @@ function plannedCause(facts: TakeoverFacts): CauseVerdict | null {
 }
 
 function lostCause({ from, group, last, gapMs, isPortClosed }: TakeoverFacts): CauseVerdict {
-  // A release before 0.5.0 does not announce its shutdown.
+  // keepalived may stop before raftwalld announces a shutdown.
   if (gapMs !== null && last !== null && hasKeepalivedStopped(last.report, group))
     return { cause: 'keepalived-stopped', outageMs: gapMs };
   // Its kernel may have forwarded until the VIPs moved.
