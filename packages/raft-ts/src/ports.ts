@@ -162,9 +162,9 @@ export interface StrangerPolicy {
   readonly ownJoinedAt: Index;
   /**
    * Whether messages from the stranger are accepted now. The answer changes over time.
-   * @param joinedAt Its `ownJoinedAt`; null if its release does not send that.
+   * @param joinedAt Its `ownJoinedAt`.
    */
-  admits(peer: NodeId, joinedAt: Index | null): boolean;
+  admits(peer: NodeId, joinedAt: Index): boolean;
 }
 
 /** Fire and forget between members: may drop, delay, repeat and reorder. */

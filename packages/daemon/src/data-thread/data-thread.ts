@@ -15,8 +15,6 @@ import type {
 
 /** Connections are refused while so many requests wait for the thread. */
 const requestsMax = 64;
-/** Releases 0.1.0 and 0.2.0 have a lower transport level. They would log a link as a refused connection. */
-const linkFeatureLevel = 3;
 const sliceMs = 3;
 const stopMsMax = 2_000;
 /** The thread may be waiting for ctnetlink's lock, which a flush holds for seconds. */
@@ -169,9 +167,7 @@ export class DataThread<In, Out> {
 
   #updateLinks(): void {
     if (this.#transport === null) return;
-    const peers = this.#transport.peers.filter(
-      ({ id, featureLevelMax }) => this.#peers.has(id) && featureLevelMax >= linkFeatureLevel,
-    );
+    const peers = this.#transport.peers.filter(({ id }) => this.#peers.has(id));
     this.#send({ kind: 'links', state: { ...this.#transport, peers } });
   }
 

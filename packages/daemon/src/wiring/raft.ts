@@ -4,7 +4,6 @@ import {
   type Outcome,
   RaftConsensus,
   type ReplicatedStateMachine,
-  TokenLog,
 } from '@raftwall/replicator';
 import { RaftNode, type SegmentLogStore, TcpTransport } from 'raft-ts';
 import { zoneOfPeer } from '../config/listen-address.ts';
@@ -33,7 +32,7 @@ interface RaftParts {
 
 export async function openTransport(
   wiring: Wiring,
-  { member, store }: Pick<RaftParts, 'member' | 'store'>,
+  store: SegmentLogStore,
   host: Host | null,
   operator: OperatorParts,
 ): Promise<TcpTransport> {
@@ -45,7 +44,7 @@ export async function openTransport(
       tcp.reloadTls();
     });
   }
-  const [refused, tokenLog] = [operator.refusedPeers, new TokenLog(member)];
+  const refused = operator.refusedPeers;
   const tcp = new TcpTransport(transportOptions(wiring.config()), {
     incarnation: () => store.incarnation,
     zoneOf: (peer) => zoneOfPeer(wiring.config(), peer),
@@ -63,8 +62,6 @@ export async function openTransport(
     onNote: (peer, note) => operator.admin?.board.onNote(peer, note),
     onPeerRefused: (refusal) => refused.onRefused(refusal),
     onStrangerRefused: (peer, host) => refused.onStrangerRefused(peer, host),
-    // The releases that lack token records do not send when they joined either.
-    mayHaveOlderMembers: () => !tokenLog.isAgreed,
     onError: (err) =>
       wiring.logger.error({ err }, 'The connections to the other members have an error'),
   });

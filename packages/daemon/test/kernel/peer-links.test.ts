@@ -5,7 +5,6 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import tls from 'node:tls';
 import { type SideChannelState, TcpTransport, type TcpTransportOptions } from 'raft-ts';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -137,13 +136,6 @@ it('still serves the ALPN protocol on the member port, and closes a silent conne
   const client = tls.connect({ ...address, ALPNProtocols: ['setup'], rejectUnauthorized: false });
   expect(String(await once(client, 'data'))).toBe('welcome');
   await once(connect(address), 'close');
-});
-
-it('never dials a member of an older release', async () => {
-  const { b, allow } = await startPair({ featureLevels: { min: 0, max: 2 } });
-  allow();
-  await delay(100);
-  expect(b.side.dials).toBe(0);
 });
 
 it('limits the backlog of a link that is stuck, and replaces the link', async () => {

@@ -115,7 +115,7 @@ export class RaftNode<R> extends Emitter<RaftEvents> {
   /**
    * Sends `data` to one member beside the log, without a disk or a quorum. The member gets the event `direct`, unless the message is lost.
    *
-   * @returns false if nothing was sent: the member is not connected, is behind, or runs an older release.
+   * @returns false if nothing was sent: the member is not connected, or is behind.
    */
   sendDirect(to: NodeId, data: Uint8Array): boolean {
     return this.#driver.sendDirect(to, data);

@@ -40,14 +40,14 @@ export class Strangers implements StrangerPolicy {
     else this.#leaderlessSinceMs ??= this.#dependencies.clock.nowMs();
   }
 
-  admits(peer: NodeId, joinedAt: Index | null): boolean {
+  admits(peer: NodeId, joinedAt: Index): boolean {
     const { core, clock } = this.#dependencies;
     const { id, configs, commit, leader, isStateLost } = core.state;
     // The transport learns of a new configuration a turn later.
     if (configs.addresses.has(peer)) return true;
     // A joining node may know only some members from its options, and so may one that has lost its state.
     const knowsMembers = !isStateLost && membersOf(configs.oldest).includes(id);
-    if (knowsMembers && joinedAt !== null && joinedAt <= commit) return false;
+    if (knowsMembers && joinedAt <= commit) return false;
     // The entries that the leader is sending may be from before it joined.
     if (peer === leader) return true;
     const sinceMs = this.#leaderlessSinceMs;

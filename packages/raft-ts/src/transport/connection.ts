@@ -11,7 +11,7 @@ export interface ConnectionEvents {
   onFrame(type: number, body: Buffer): void;
   /** Comes once, whoever closed it. */
   onClose(error: Error | null): void;
-  /** The body of the next pong. Older releases ignore it. */
+  /** The body of the next pong. */
   pongBody?(): Uint8Array | undefined;
   onPong?(body: Buffer): void;
 }

@@ -124,8 +124,6 @@ export class SnapshotNotSentError extends RaftError {
 export type SnapshotSendFailure =
   /** The member is not connected. */
   | 'unreachable'
-  /** It runs a version that knows no snapshots. */
-  | 'feature-level'
   /** Another snapshot is on its way to it. */
   | 'underway'
   /** One of the two refuses to talk to the other. */

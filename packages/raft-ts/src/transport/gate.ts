@@ -3,8 +3,6 @@ import type { StrangerPolicy } from '../ports.ts';
 
 export interface GateDependencies {
   readonly isMember: (peer: NodeId) => boolean;
-  /** See `TcpTransportDependencies`. */
-  readonly mayHaveOlderMembers: () => boolean;
 }
 
 /** Applies the `StrangerPolicy` to connections. Without a policy it admits every node. */
@@ -20,10 +18,7 @@ export class Gate {
     return this.policy !== null && !this.#dependencies.isMember(peer);
   }
 
-  /** @param joinedAt Null if the peer runs an older release. */
-  admits(peer: NodeId, joinedAt: Index | null): boolean {
-    if (this.policy === null || !this.isStranger(peer)) return true;
-    const unknown = this.#dependencies.mayHaveOlderMembers() ? null : 0;
-    return this.policy.admits(peer, joinedAt ?? unknown);
+  admits(peer: NodeId, joinedAt: Index): boolean {
+    return this.policy === null || !this.isStranger(peer) || this.policy.admits(peer, joinedAt);
   }
 }

@@ -14,15 +14,6 @@ export type MessageLane = 'control' | 'bulk';
 /** `snapshot` is dialled for one snapshot and closed after it. */
 export type LaneName = MessageLane | 'snapshot';
 
-/** A member that has this feature level knows the snapshot lane. */
-export const snapshotFeatureLevel = 1;
-/** A member that has this feature level reads direct messages. */
-export const directFeatureLevel = 2;
-/** A member that has this feature level knows the frame `joinedAt` and the refusal `not-member`. */
-export const strangerFeatureLevel = 3;
-/** A member that has this feature level takes connections on several links, and knows the frames `probe` and `addresses`. */
-export const linksFeatureLevel = 3;
-
 /** What the two ends of a connection tell each other first. */
 export interface Hello {
   /** A `LaneName`, or one of a later version. */
@@ -133,12 +124,6 @@ export function decodeAddresses(body: Buffer): readonly string[] {
   throw new ProtocolError('no addresses');
 }
 
-/** An older release would discard the text together with a reason that it does not know. */
-export function refusalFor({ featureLevels }: Hello, refusal: Refusal): Refusal {
-  const isUnknown = refusal.reason === 'not-member' && featureLevels.max < strangerFeatureLevel;
-  return isUnknown ? { ...refusal, reason: 'wrong-peer' } : refusal;
-}
-
 /** Whether members of these generations may talk: an empty log fits to every one. */
 export function isSameGeneration(own: number | null, its: number | null): boolean {
   return own === null || its === null || own === its;
@@ -181,12 +166,8 @@ function judgeLane(own: Identity, { lane, from }: Hello): Refusal | null {
   switch (lane) {
     case 'control':
     case 'bulk':
+    case 'snapshot':
       return null;
-    case 'snapshot': {
-      if (own.featureLevels.max >= snapshotFeatureLevel) return null;
-      const detail = `${own.from} takes snapshots from feature level ${snapshotFeatureLevel} on`;
-      return { reason: 'feature-level', detail };
-    }
     default:
       return {
         reason: 'protocol',

@@ -16,8 +16,6 @@ import {
   type Hello,
   judgeHello,
   type Refusal,
-  refusalFor,
-  strangerFeatureLevel,
 } from './handshake.ts';
 import { decodeMessage } from './message-codec.ts';
 import { type SnapshotRefusal, snapshotFrameBytesMax } from './snapshot-codec.ts';
@@ -51,8 +49,8 @@ export class Inbound {
   readonly link: string;
   #stage: Stage = 'waiting';
   #hello: Hello | null = null;
-  /** As a stranger has answered; null if its release cannot be asked. */
-  #joinedAt: Index | null = 0;
+  /** As a stranger has answered. */
+  #joinedAt: Index = 0;
   /** On the snapshot lane, after the handshake. */
   #receiver: SnapshotReceiver | null = null;
 
@@ -181,14 +179,13 @@ export class Inbound {
       : { reason: 'certificate', detail: `the certificate is not for ${hello.from}` };
     if (refusal !== null) this.#conclude(hello, refusal);
     else if (!gate.isStranger(hello.from)) this.#checkIncarnation(hello);
-    else if (hello.featureLevels.max < strangerFeatureLevel) this.#onJoinedAt(hello, null);
     else {
       this.#stage = 'asking';
       this.#connection.writeFrame(FrameType.joinedAt);
     }
   }
 
-  #onJoinedAt(hello: Hello, joinedAt: Index | null): void {
+  #onJoinedAt(hello: Hello, joinedAt: Index): void {
     this.#joinedAt = joinedAt;
     if (this.#context.gate.admits(hello.from, joinedAt)) {
       this.#checkIncarnation(hello);
@@ -217,7 +214,7 @@ export class Inbound {
       this.#stage = 'refused';
       metrics.refusalsTotal.inc();
       refusals.add('accepted', refusedBySelf(hello.from, refusal));
-      this.#connection.writeFrame(FrameType.refusal, encodeRefusal(refusalFor(hello, refusal)));
+      this.#connection.writeFrame(FrameType.refusal, encodeRefusal(refusal));
       this.#connection.end();
       return;
     }

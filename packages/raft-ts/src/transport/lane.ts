@@ -48,11 +48,6 @@ export class Lane {
     return this.#hello;
   }
 
-  /** The highest feature level of the peer; null when it is not connected. */
-  get featureLevelMax(): number | null {
-    return this.#hello?.featureLevels.max ?? null;
-  }
-
   /** Bytes that wait in this process. */
   get waitingBytes(): number {
     return this.#outbound?.waitingBytes ?? 0;

@@ -33,7 +33,7 @@ export interface TcpTransportOptions {
   readonly peersFile?: string | null;
   /** Until `setGeneration` tells another one, as `RaftNode` does; 0. */
   readonly clusterGeneration?: number | null;
-  /** Levels 0 to 3: a member below 1 is sent no snapshots. */
+  /** Two members talk only if their ranges overlap. The default is 3 to 3, and higher levels are the application's to define. */
   readonly featureLevels?: FeatureLevels;
   /** Digest of the options that must be equal on all members; opaque. */
   readonly optionsDigest?: string;
@@ -101,8 +101,8 @@ export interface ResolvedTransportOptions {
 
 const nameBytesMax = 255;
 
-/** What this version can do: 1 is snapshots, 2 direct messages, 3 the frame `joinedAt` and several links. */
-const defaultFeatureLevels: FeatureLevels = { min: 0, max: 3 };
+/** Releases before 0.3.0 have lower levels, and lack parts of the protocol. */
+const defaultFeatureLevels: FeatureLevels = { min: 3, max: 3 };
 
 /** @throws {InvalidOptionError} If a value cannot work. */
 export function resolveTransportOptions(options: TcpTransportOptions): ResolvedTransportOptions {

@@ -4,7 +4,6 @@ import type { Done } from '../ports.ts';
 import { type Address, formatAddress } from './address.ts';
 import type { TransportContext } from './context.ts';
 import { SnapshotNotSentError, type SnapshotSendFailure } from './errors.ts';
-import { directFeatureLevel, snapshotFeatureLevel } from './handshake.ts';
 import type { Lane } from './lane.ts';
 import { encodeMessage, isBulk } from './message-codec.ts';
 import { Routes } from './routes.ts';
@@ -48,18 +47,12 @@ export class PeerLink {
   get connected(): ConnectedPeer | null {
     const { hello } = this.routes.inUse.control;
     if (hello === null) return null;
-    const { incarnation, featureLevels } = hello;
-    return {
-      id: this.#peer,
-      address: this.routes.inUse.dialled,
-      incarnation,
-      featureLevelMax: featureLevels.max,
-    };
+    return { id: this.#peer, address: this.routes.inUse.dialled, incarnation: hello.incarnation };
   }
 
   get takesDirect(): boolean {
-    const { featureLevelMax, waitingBytes } = this.routes.inUse.bulk;
-    return (featureLevelMax ?? 0) >= directFeatureLevel && waitingBytes < directBacklogBytesMax;
+    const { isReady, waitingBytes } = this.routes.inUse.bulk;
+    return isReady && waitingBytes < directBacklogBytesMax;
   }
 
   send(message: Message): void {
@@ -124,12 +117,7 @@ export class PeerLink {
   #refusal(): SnapshotNotSentError | null {
     const refusal = (reason: SnapshotSendFailure, detail: string): SnapshotNotSentError =>
       new SnapshotNotSentError(this.#peer, reason, detail);
-    const level = this.routes.inUse.control.featureLevelMax;
-    if (level === null) return refusal('unreachable', 'it is not connected');
-    if (level < snapshotFeatureLevel) {
-      const detail = `it has feature level ${level}, snapshots need ${snapshotFeatureLevel}`;
-      return refusal('feature-level', detail);
-    }
+    if (this.connected === null) return refusal('unreachable', 'it is not connected');
     return this.#snapshot === null ? null : refusal('underway', 'another one is on its way');
   }
 }

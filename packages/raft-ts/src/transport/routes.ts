@@ -3,7 +3,6 @@ import { type Address, formatAddress } from './address.ts';
 import type { TransportContext } from './context.ts';
 import { encodeFlat } from './flat-codec.ts';
 import { FrameType } from './frame.ts';
-import { linksFeatureLevel } from './handshake.ts';
 import { Route, type RouteOwner } from './route.ts';
 
 /** One of the links to a peer. */
@@ -27,9 +26,6 @@ export class Routes {
     isInUse: (route) => route === this.inUse,
     onChange: (route) => this.#onChange(route),
   };
-  #backups: readonly Address[] = [];
-  /** Such a release takes one connection for each lane, and no probes. */
-  #isOlder = false;
   #round = 0;
   /** Every link has had since this round to connect. */
   #changedAt = 0;
@@ -58,8 +54,7 @@ export class Routes {
   setBackups(backups: readonly Address[]): void {
     const before = this.all;
     const all = [before[0]!];
-    this.#backups = backups;
-    for (const address of this.#isOlder ? [] : backups) {
+    for (const address of backups) {
       const isIt = (route: Route): boolean => route.address === formatAddress(address);
       if (!all.some(isIt))
         all.push(before.find(isIt) ?? new Route(this.#context, this.#peer, address, this.#owner));
@@ -72,7 +67,6 @@ export class Routes {
 
   /** Sends the peer this member's own backup addresses. */
   announce(): void {
-    if (this.#isOlder) return;
     for (const { control } of this.all)
       control.sendFrame(FrameType.addresses, encodeFlat(this.#context.ownBackups()));
   }
@@ -88,12 +82,7 @@ export class Routes {
 
   #onChange(route: Route): void {
     if (!this.all.includes(route)) return;
-    const level = route.control.featureLevelMax;
-    if (level !== null) {
-      this.#isOlder = level < linksFeatureLevel;
-      this.setBackups(this.#backups);
-      this.announce();
-    }
+    if (route.control.hello !== null) this.announce();
     if (route === this.inUse) this.#context.onPeersChanged();
   }
 

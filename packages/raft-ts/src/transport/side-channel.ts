@@ -9,7 +9,6 @@ export interface ConnectedPeer {
   readonly address: Address;
   /** Identity of its data directory. */
   readonly incarnation: string;
-  readonly featureLevelMax: number;
 }
 
 /** This member's identity and credentials, and its connected peers. */

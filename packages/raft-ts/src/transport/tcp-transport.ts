@@ -51,16 +51,11 @@ export interface TcpTransportDependencies {
   /** At each attempt of a node that has valid credentials and is not a member. */
   readonly onStrangerRefused?: (peer: NodeId, host: string) => void;
   /**
-   * Whether a member may run a release below feature level 3, which does not send when it was added. If so, a member without a leader
-   * admits every stranger of such a release. True when absent.
-   */
-  readonly mayHaveOlderMembers?: () => boolean;
-  /**
    * The application's note to its peers, such as its health; one above `noteBytesMax` is not sent. It travels with the answers to
    * pings, three times in each idle timeout, so it needs neither a leader nor a quorum.
    */
   readonly note?: () => Uint8Array | undefined;
-  /** The bytes are valid only during the call. Older releases send no notes. */
+  /** The bytes are valid only during the call. */
   readonly onNote?: (peer: NodeId, note: Uint8Array) => void;
   /** For socket options that must precede the bind. It returns the descriptor of a socket that is bound to `listen`, or null for a plain one. */
   readonly bind?: (address: { host: string; port: number }) => number | null;
@@ -121,10 +116,7 @@ export class TcpTransport implements Transport {
     this.#dependencies = dependencies;
     this.#generation = this.#options.clusterGeneration;
     this.#registry = new PeerRegistry(this.#options.peersFile);
-    this.#gate = new Gate({
-      isMember: (peer) => this.#members.has(peer),
-      mayHaveOlderMembers: dependencies.mayHaveOlderMembers ?? (() => true),
-    });
+    this.#gate = new Gate({ isMember: (peer) => this.#members.has(peer) });
     this.#contacts = new Contacts(this.#options.limits.idleTimeoutMs);
   }
 

@@ -35,9 +35,8 @@ async function pretender(
   ownJoinedAt: number,
   to: string,
   address: string,
-  max = 3,
 ): Promise<BareNode> {
-  const node = new BareNode(from, { clusterId, featureLevels: { min: 0, max } });
+  const node = new BareNode(from, { clusterId });
   const { transport } = await node.start();
   transport.setStrangerPolicy?.({ ownJoinedAt, admits: () => true });
   transport.setPeers(new Map([[to, address]]));
@@ -64,16 +63,13 @@ it('A3 a removed member and a node that never joined are refused, with and witho
   const target = [node.id, addresses[node.id]!] as const;
   const removed = await pretender(third.node.id, 0, ...target);
   const neverJoined = await pretender('x', 1, ...target);
-  const [liar, older] = [
-    await pretender('y', 99, ...target),
-    await pretender('z', 0, ...target, 2),
-  ];
+  const liar = await pretender('y', 99, ...target);
   await expect
-    .poll(() => [removed, neverJoined, liar, older].map((it) => it.refused[0]?.reason))
-    .toEqual(['not-member', 'not-member', 'not-member', 'wrong-peer']);
+    .poll(() => [removed, neverJoined, liar].map((it) => it.refused[0]?.reason))
+    .toEqual(['not-member', 'not-member', 'not-member']);
   expect(refused).toContainEqual(expect.objectContaining({ peer: 'x', reason: 'not-member' }));
 
-  await Promise.all([liar.transport.stop(), older.transport.stop(), stop(second)]);
+  await Promise.all([liar.transport.stop(), stop(second)]);
   await expect.poll(() => node.status().quorum).toBe(false);
   // Longer than a member waits for a leader that it knows.
   await sleep(2_300);

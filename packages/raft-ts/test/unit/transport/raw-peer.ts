@@ -17,7 +17,7 @@ export function helloFrame(change: Partial<Hello> = {}, type: FrameType = FrameT
     from: 'x',
     to: 'b',
     incarnation: '5'.repeat(32),
-    featureLevels: { min: 0, max: 1 },
+    featureLevels: { min: 3, max: 3 },
     optionsDigest: '',
     address: '127.0.0.1:1',
     ...change,

@@ -227,30 +227,18 @@ describe('a member of a newer release', () => {
 });
 
 describe('lanes that do not fit', () => {
-  it.each([
-    [
-      'a later version',
-      'telepathy',
-      { min: 0, max: 9 },
-      'protocol',
-      'does not know the lane telepathy',
-    ],
-    [
-      'snapshots, where they are switched off',
-      'snapshot',
-      { min: 0, max: 0 },
-      'feature-level',
-      'from feature level 1 on',
-    ],
-  ] as const)('%s: refused by name', async (_, lane, featureLevels, reason, text) => {
-    const b = new Member('b', { featureLevels });
+  it('a later version: refused by name', async () => {
+    const b = new Member('b');
     stops.push(() => b.transport.stop());
     await b.start();
     const peer = new RawPeer(b);
-    peer.send(helloFrame({ lane, featureLevels: { min: 0, max: 9 } }));
+    peer.send(helloFrame({ lane: 'telepathy', featureLevels: { min: 0, max: 9 } }));
     await peer.closed;
     expect(peer.frames.map(({ type }) => type)).toEqual([FrameType.refusal]);
-    expect(b.refused[0]).toMatchObject({ reason, message: expect.stringContaining(text) });
+    expect(b.refused[0]).toMatchObject({
+      reason: 'protocol',
+      message: expect.stringContaining('does not know the lane telepathy'),
+    });
     expect(b.counts.of('badFramesTotal')).toBe(0);
   });
 });

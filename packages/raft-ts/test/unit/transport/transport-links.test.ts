@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { Member } from './pair.ts';
 
 /** a reaches b through a relay that can fall silent, and directly on b's backup address. */
-async function linkedPair(options = {}) {
+async function linkedPair() {
   const limits = {
     linkProbeMs: 20,
     linkStableMs: 300,
@@ -12,7 +12,7 @@ async function linkedPair(options = {}) {
     handshakeTimeoutMs: 300,
   };
   const a = await new Member('a', { limits }).start();
-  const b = await new Member('b', { limits, ...options }).start();
+  const b = await new Member('b', { limits }).start();
   const link = { isSilent: false };
   const relay = net.createServer({ noDelay: true }, (near) => {
     const far = net.connect({ port: b.transport.port, host: '127.0.0.1', noDelay: true });
@@ -56,9 +56,4 @@ it('leaves a silent link without losing a heartbeat, and returns to it', async (
   await expect.poll(() => b.received).toHaveLength(1);
   b.transport.setBackupAddresses(new Map());
   await expect.poll(states).toBe('');
-});
-
-it('keeps to one link with a peer of an older release', async () => {
-  const { states } = await linkedPair({ featureLevels: { min: 0, max: 2 } });
-  expect(states()).toBe('');
 });

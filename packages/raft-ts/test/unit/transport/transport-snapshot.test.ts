@@ -471,15 +471,4 @@ describe('a receiver', () => {
     expect(await Promise.all([first, second])).toEqual([null, null]);
     expect(isSame(shelves.c, content)).toBe(true);
   });
-
-  it('of a version without snapshots is not even dialled, and the error says why', async () => {
-    const { a, b } = await pair({}, { featureLevels: { min: 0, max: 0 } });
-    const before = a.counts.of('connectionsTotal');
-    const content = contentOf(10);
-    const error = await send(a, messageOf(metaOf(content)), readerOf(content));
-    expect(error).toMatchObject({ reason: 'feature-level' });
-    expect(String(error)).toContain('it has feature level 0, snapshots need 1');
-    expect(a.counts.of('connectionsTotal')).toBe(before);
-    expect(b.counts.of('badFramesTotal')).toBe(0);
-  });
 });

@@ -281,7 +281,7 @@ describe('the handshake', () => {
   const differing: Readonly<Record<string, Partial<TcpTransportOptions>>> = {
     'cluster-id': { clusterId: 'other' },
     'cluster-generation': { clusterGeneration: 1 },
-    'feature-level': { featureLevels: { min: 5, max: 6 } },
+    'feature-level': { featureLevels: { min: 0, max: 2 } },
     options: { optionsDigest: 'abc' },
   };
 
@@ -333,11 +333,6 @@ describe('the handshake', () => {
     for (const { reason } of [...a.refused, ...c.refused])
       expect(reason).toBe('cluster-generation');
     expect(a.transport.isReachable('c') || c.transport.isReachable('a')).toBe(false);
-  });
-
-  it('a member of release 0.1.0 takes no direct messages', async () => {
-    const [a, b] = await pair({}, { featureLevels: { min: 0, max: 1 } });
-    expect([a.transport.takesDirect('b'), b.transport.takesDirect('a')]).toEqual([false, true]);
   });
 
   it('a member that is behind takes no direct messages', async () => {
@@ -409,7 +404,7 @@ describe('bytes from strangers', () => {
       from,
       to,
       incarnation: '5'.repeat(32),
-      featureLevels: { min: 0, max: 0 },
+      featureLevels: { min: 3, max: 3 },
       optionsDigest: '',
       address: '127.0.0.1:1',
     });
