@@ -146,6 +146,7 @@ class WiredNode implements RunningNode {
       wiring,
       { member, store: log, stateMachine, tcp },
       disk,
+      operator,
     );
     host?.vrrp.follow(consensus);
     wiring.stops.push(async () => member.stop());

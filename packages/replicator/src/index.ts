@@ -31,6 +31,7 @@ export { TokenLog } from './operator/admin/token-log.ts';
 export { forwardingStandbys } from './operator/health/facts/traffic.ts';
 export { alarmKey } from './operator/health/judge/alarms.ts';
 export { healthOf } from './operator/health/judge/judge.ts';
+export { handshakeLevels, refusalOfReport } from './operator/health/older-release.ts';
 export { type HealthCode, problem, problemKinds } from './operator/health/registry/problems.ts';
 export { plainText } from './operator/health/report.ts';
 export { listText } from './operator/health/summary.ts';

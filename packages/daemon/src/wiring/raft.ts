@@ -1,9 +1,11 @@
 import { limitTcpSegments } from '@raftwall/netlink';
 import {
+  handshakeLevels,
   type LocalDisk,
   type Outcome,
   RaftConsensus,
   type ReplicatedStateMachine,
+  refusalOfReport,
 } from '@raftwall/replicator';
 import { RaftNode, type SegmentLogStore, TcpTransport } from 'raft-ts';
 import { zoneOfPeer } from '../config/listen-address.ts';
@@ -45,7 +47,8 @@ export async function openTransport(
     });
   }
   const refused = operator.refusedPeers;
-  const tcp = new TcpTransport(transportOptions(wiring.config()), {
+  const options = { ...transportOptions(wiring.config()), featureLevels: handshakeLevels };
+  const tcp = new TcpTransport(options, {
     incarnation: () => store.incarnation,
     zoneOf: (peer) => zoneOfPeer(wiring.config(), peer),
     metrics: wiring.metrics.transport,
@@ -60,6 +63,7 @@ export async function openTransport(
       : undefined,
     note: () => operator.admin?.board.note(),
     onNote: (peer, note) => operator.admin?.board.onNote(peer, note),
+    refusalOfNote: refusalOfReport,
     onPeerRefused: (refusal) => refused.onRefused(refusal),
     onStrangerRefused: (peer, host) => refused.onStrangerRefused(peer, host),
     onError: (err) =>
@@ -73,6 +77,7 @@ export async function openRaft(
   wiring: Wiring,
   { member, store, stateMachine, tcp }: RaftParts,
   { stamp }: LocalDisk,
+  operator: OperatorParts,
 ): Promise<{ raft: RaftNode<Outcome>; consensus: RaftConsensus }> {
   const { fileSystem } = wiring.seams;
   const { metrics } = wiring;
@@ -84,7 +89,11 @@ export async function openRaft(
     isDispensable: () => stateMachine.appliedIndex >= store.firstIndex - 1,
   });
   const parts = { store, snapshots, transport, stateMachine, metrics: metrics.raft };
-  const raft = await RaftNode.open<Outcome>(raftOptions(wiring.config()), {
+  // Only its report shows that a learner's release is too old. As a voter that is refused, it could break the quorum.
+  const hasReported = (id: string): boolean => Boolean(operator.admin?.board.lastReportOf(id));
+  const options = raftOptions(wiring.config());
+  const autoPromote = options.autoPromote ? hasReported : false;
+  const raft = await RaftNode.open<Outcome>({ ...options, autoPromote }, {
     ...parts,
     committed: stamp?.applied ?? null,
   });

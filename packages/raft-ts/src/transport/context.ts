@@ -26,7 +26,10 @@ export interface TransportContext {
   /** See `TcpTransportDependencies`. */
   readonly note: () => Uint8Array | undefined;
   readonly onNote: (peer: NodeId, note: Uint8Array) => void;
-  /** A lane has connected or was lost, or another link is in use. */
+  readonly refusalOfNote: (peer: NodeId, note: Uint8Array) => string | null;
+  /** Why the peer is refused for its note; null if it is not. */
+  readonly refusalOf: (peer: NodeId) => Refusal | null;
+  /** A lane has connected or was lost, or another link is in use, or a note has had a peer refused. */
   readonly onPeersChanged: () => void;
   readonly metrics: TransportMetrics;
   /** Content of snapshots that is being sent. */

@@ -16,7 +16,7 @@ export type RefusalReason =
   | 'incarnation'
   /** The dialling node is not in the other one's configuration. */
   | 'not-member'
-  /** No feature level in common. */
+  /** No feature level in common, or the peer's note shows a release that is too old. */
   | 'feature-level'
   /** Options that must be equal on all members differ. */
   | 'options'

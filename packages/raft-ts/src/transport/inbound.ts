@@ -127,10 +127,11 @@ export class Inbound {
     return hello?.lane === 'control' && !this.#context.gate.isStranger(hello.from);
   }
 
-  /** A stranger is admitted only while the reason for it lasts. */
+  /** A stranger is admitted only while the reason for it lasts. A member can be refused for its note after the handshake. */
   get #isExpelled(): boolean {
     const { peer } = this;
-    return peer !== null && !this.#context.gate.admits(peer, this.#joinedAt);
+    const { gate, refusalOf } = this.#context;
+    return peer !== null && (!gate.admits(peer, this.#joinedAt) || refusalOf(peer) !== null);
   }
 
   #onFrame(type: number, body: Buffer): void {
@@ -172,10 +173,10 @@ export class Inbound {
   }
 
   #onHello(hello: Hello): void {
-    const { identity, credentials, gate } = this.#context;
+    const { identity, credentials, gate, refusalOf } = this.#context;
     this.#hello = hello;
     const refusal: Refusal | null = credentials.speaksFor(this.#socket, hello.from)
-      ? judgeHello(identity, hello)
+      ? (judgeHello(identity, hello) ?? refusalOf(hello.from))
       : { reason: 'certificate', detail: `the certificate is not for ${hello.from}` };
     if (refusal !== null) this.#conclude(hello, refusal);
     else if (!gate.isStranger(hello.from)) this.#checkIncarnation(hello);

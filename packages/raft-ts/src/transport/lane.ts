@@ -2,7 +2,7 @@ import type { Buffer } from 'node:buffer';
 import { redialDelayMs, type TransportContext } from './context.ts';
 import { PeerRefusedError, ProtocolError } from './errors.ts';
 import { FrameType } from './frame.ts';
-import { type Hello, isSameGeneration, type MessageLane } from './handshake.ts';
+import { type Hello, isSameGeneration, type MessageLane, type Refusal } from './handshake.ts';
 import type { EncodedFrame } from './message-codec.ts';
 import { type Destination, Outbound } from './outbound.ts';
 
@@ -46,6 +46,11 @@ export class Lane {
   /** The peer's hello; null when it is not connected. */
   get hello(): Hello | null {
     return this.#hello;
+  }
+
+  /** For the peer's last note on this lane. */
+  get refusal(): Refusal | null {
+    return this.#outbound?.refusal ?? null;
   }
 
   /** Bytes that wait in this process. */

@@ -40,6 +40,8 @@ export interface Destination {
 
 /** A connection that this member dials: it says hello, checks who answers, and then belongs to its owner. */
 export class Outbound {
+  /** For the peer's last note. The connection stays open then, so the refusal ends with the process that has sent the note. */
+  refusal: Refusal | null = null;
   readonly #context: TransportContext;
   readonly #destination: Destination;
   readonly #events: OutboundEvents;
@@ -47,6 +49,8 @@ export class Outbound {
   readonly #timer: NodeJS.Timeout;
   #isReady = false;
   #isClosed = false;
+  /** The peer's highest feature level is below this member's. */
+  #hasLowerLevel = false;
   /** Why this end gave the connection up. */
   #timeout: ConnectionFailure | null = null;
 
@@ -120,10 +124,20 @@ export class Outbound {
 
   #onPong(body: Buffer): void {
     const { peer } = this.#destination;
-    if (!this.#isReady || !this.#isContact) return;
+    if (!this.#isReady) return;
+    const isNote =
+      body.length > 0 && body.length <= noteBytesMax && !this.#context.gate.isStranger(peer);
+    if (isNote && this.#hasLowerLevel) this.#judgeNote(body);
+    if (!this.#isContact) return;
     this.#context.contacts.onAnswer(peer);
-    if (this.#context.gate.isStranger(peer)) return;
-    if (body.length > 0 && body.length <= noteBytesMax) this.#context.onNote(peer, body);
+    if (isNote && this.refusal === null) this.#context.onNote(peer, body);
+  }
+
+  #judgeNote(note: Buffer): void {
+    const detail = this.#context.refusalOfNote(this.#destination.peer, note);
+    if (detail === (this.refusal?.detail ?? null)) return;
+    this.refusal = detail === null ? null : { reason: 'feature-level', detail };
+    this.#context.onPeersChanged();
   }
 
   #onFrame(type: number, body: Buffer): void {
@@ -158,6 +172,9 @@ export class Outbound {
     clearTimeout(this.#timer);
     this.#connection.open(frameBytesMax);
     this.#isReady = true;
+    this.#hasLowerLevel = hello.featureLevels.max < identity.featureLevels.max;
+    // The answer has its note, so a refusal does not wait for the next check.
+    if (this.#hasLowerLevel && this.#destination.lane === 'control') this.writeFrame(FrameType.ping);
     metrics.connectionsTotal.inc();
     refusals.clear('dialled', peer);
     if (this.#isContact) contacts.onConnected(peer);

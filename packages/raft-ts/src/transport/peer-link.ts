@@ -4,6 +4,7 @@ import type { Done } from '../ports.ts';
 import { type Address, formatAddress } from './address.ts';
 import type { TransportContext } from './context.ts';
 import { SnapshotNotSentError, type SnapshotSendFailure } from './errors.ts';
+import type { Refusal } from './handshake.ts';
 import type { Lane } from './lane.ts';
 import { encodeMessage, isBulk } from './message-codec.ts';
 import { Routes } from './routes.ts';
@@ -40,25 +41,32 @@ export class PeerLink {
     this.routes = new Routes(context, peer, address);
   }
 
+  /** For the peer's note. While there is one, only pings, probes and their answers pass. */
+  get refusal(): Refusal | null {
+    for (const { control } of this.routes.all) if (control.refusal !== null) return control.refusal;
+    return null;
+  }
+
   get isReachable(): boolean {
-    return this.routes.inUse.isReady;
+    return this.routes.inUse.isReady && this.refusal === null;
   }
 
   get connected(): ConnectedPeer | null {
     const { hello } = this.routes.inUse.control;
-    if (hello === null) return null;
+    if (hello === null || this.refusal !== null) return null;
     return { id: this.#peer, address: this.routes.inUse.dialled, incarnation: hello.incarnation };
   }
 
   get takesDirect(): boolean {
     const { isReady, waitingBytes } = this.routes.inUse.bulk;
-    return isReady && waitingBytes < directBacklogBytesMax;
+    return isReady && this.refusal === null && waitingBytes < directBacklogBytesMax;
   }
 
   send(message: Message): void {
     const lane = isBulk(message) ? this.routes.inUse.bulk : this.routes.inUse.control;
     const { metrics, limits } = this.#context;
-    if (!lane.isReady && this.routes.all.length === 1) {
+    const isDown = !lane.isReady && this.routes.all.length === 1;
+    if (isDown || this.refusal !== null) {
       metrics.droppedUnreachableTotal.inc();
       return;
     }
@@ -71,7 +79,7 @@ export class PeerLink {
   /** One at a time. `done` gets a `SnapshotNotSentError` when it does not arrive. */
   sendSnapshot({ message, reader }: SnapshotToSend, signal: AbortSignal, done: Done): void {
     const offer = encodeOffer(message);
-    const refusal = this.#refusal() ?? (offer === null ? this.#oversize() : null);
+    const refusal = this.#obstacle() ?? (offer === null ? this.#oversize() : null);
     if (offer === null || refusal !== null) {
       this.#context.metrics.snapshotsNotSentTotal.inc();
       process.nextTick(done, refusal);
@@ -114,7 +122,7 @@ export class PeerLink {
     return new SnapshotNotSentError(this.#peer, 'oversize', 'its configuration is too long');
   }
 
-  #refusal(): SnapshotNotSentError | null {
+  #obstacle(): SnapshotNotSentError | null {
     const refusal = (reason: SnapshotSendFailure, detail: string): SnapshotNotSentError =>
       new SnapshotNotSentError(this.#peer, reason, detail);
     if (this.connected === null) return refusal('unreachable', 'it is not connected');

@@ -14,8 +14,8 @@ import {
 } from './address.ts';
 import { BackupListeners } from './backup-listeners.ts';
 import { checksPerIdleTimeout } from './connection.ts';
-import { Contacts, noteBytesMax, type PeerContact } from './contacts.ts';
-import type { TransportContext } from './context.ts';
+import { Contacts, failureOf, noteBytesMax, type PeerContact } from './contacts.ts';
+import { refusedBySelf, type TransportContext } from './context.ts';
 import { Credentials, type SideProtocol } from './credentials.ts';
 import { ListenError, PeerRefusedError, SnapshotNotSentError } from './errors.ts';
 import { Gate } from './gate.ts';
@@ -57,6 +57,11 @@ export interface TcpTransportDependencies {
   readonly note?: () => Uint8Array | undefined;
   /** The bytes are valid only during the call. */
   readonly onNote?: (peer: NodeId, note: Uint8Array) => void;
+  /**
+   * For releases that share a feature level, and differ only in their notes. It gets each note of a peer whose highest level is below
+   * this member's. While it returns a text, that peer is refused with `feature-level`. A peer that has sent no note is not refused.
+   */
+  readonly refusalOfNote?: (peer: NodeId, note: Uint8Array) => string | null;
   /** For socket options that must precede the bind. It returns the descriptor of a socket that is bound to `listen`, or null for a plain one. */
   readonly bind?: (address: { host: string; port: number }) => number | null;
   /** For socket options that accepted connections inherit. */
@@ -263,7 +268,10 @@ export class TcpTransport implements Transport {
   /** Why a peer is not reachable, and since when. */
   contactOf(peer: NodeId): PeerContact {
     const inbound = [...this.#inbound].filter((it) => it.peer === peer && it.lane === 'control');
-    return this.#contacts.of(peer, inbound.find((it) => it.isLively) ?? inbound[0]);
+    const contact = this.#contacts.of(peer, inbound.find((it) => it.isLively) ?? inbound[0]);
+    const refusal = this.#links.get(peer)?.refusal;
+    if (!refusal) return contact;
+    return { ...contact, failure: failureOf(refusedBySelf(peer, refusal)), isOutboundOnly: false };
   }
 
   /** The note has changed: the peers get it now. */
@@ -328,6 +336,8 @@ export class TcpTransport implements Transport {
         return bytes !== undefined && bytes.length <= noteBytesMax ? bytes : undefined;
       },
       onNote: onNote ?? (() => undefined),
+      refusalOfNote: this.#dependencies.refusalOfNote ?? (() => null),
+      refusalOf: (peer) => this.#links.get(peer)?.refusal ?? null,
       onPeersChanged: () => this.#updateSideChannel(),
       metrics: metrics ?? noMetrics,
       snapshotBucket: this.#makeBucket(),

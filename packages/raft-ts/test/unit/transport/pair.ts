@@ -34,7 +34,7 @@ export class Member {
   readonly counts = new Counts();
   /** What to do with an offered snapshot; null to keep none. Read at start. */
   onSnapshot: SnapshotOffered | null = null;
-  /** Its note to its peers, and the newest that it has received from each. */
+  /** Its note to its peers, and the newest that it has received from each. The note `old` has a peer of a lower level refused. */
   note: string | undefined;
   readonly notes = new Map<string, string>();
   #onEvent: (() => void)[] = [];
@@ -63,6 +63,7 @@ export class Member {
         onError: (error) => this.errors.push(error),
         note: () => (this.note === undefined ? undefined : Buffer.from(this.note)),
         onNote: (peer, note) => this.notes.set(peer, Buffer.from(note).toString()),
+        refusalOfNote: (_, note) => (Buffer.from(note).toString() === 'old' ? 'upgrade it' : null),
         metrics: this.counts.metrics,
         random: () => 0.5,
       },

@@ -3,6 +3,7 @@ import ipaddr from 'ipaddr.js';
 import type { ConnectionFailure, PeerContact } from 'raft-ts';
 import type { Problem } from '../../views/health.ts';
 import { type HealthCode, problem } from '../registry/problems.ts';
+import { previousRelease, upgradeSteps } from '../registry/shared-remedies.ts';
 import { plainText } from '../report.ts';
 
 /** Why this node cannot exchange messages with a member. */
@@ -47,6 +48,10 @@ export function connectionProblem(
   }
   if (reachable) return null;
   const { failure = null, inboundHost = null } = contact ?? {};
+  if (failure?.reason === 'feature-level') {
+    const text = `The release of ${id} is incompatible with this one, which needs ${previousRelease} or later: ${upgradeSteps}.`;
+    return found('member-refused', `incompatible release (${upgradeSteps})`, text, failure.reason);
+  }
   const refusal = failure && refusalOf(failure);
   if (failure !== null && refusal !== null) {
     const [code, error] = refusal;

@@ -1,6 +1,6 @@
 import { momentMs, type ProblemKind } from './problem-kind.ts';
 import { deadInterface } from './shared-causes.ts';
-import { pairFailover, rejoin, renew } from './shared-remedies.ts';
+import { pairFailover, previousRelease, rejoin, renew } from './shared-remedies.ts';
 
 export const memberKinds = {
   'no-quorum': {
@@ -125,8 +125,14 @@ export const memberKinds = {
     title: 'The handshake with a member fails',
     isSelfExplanatory: true,
     cause:
-      'The two nodes differ in peers.tls or vrrp.groups, or the node at that address has another node.id than the member list gives. The handshake also fails if this node is not a member, or if the data directory of one node was emptied or recovered.',
+      'The two nodes differ in peers.tls or vrrp.groups, or the node at that address has another node.id than the member list gives. The handshake also fails if this node is not a member, if the data directory of one node was emptied or recovered, or if their releases are too far apart.',
     remedy: `Correct the setting that the message names. If a firewall was removed, has lost its data, or has data from before a recovery, ${rejoin}.`,
+    reasons: {
+      'feature-level': {
+        cause: 'A release forms a cluster only with the release before it and the one after it.',
+        remedy: `If the MASTER runs the older release, upgrade no further member to this one. Install ${previousRelease} on each member, and then upgrade again. If only the refused member is behind, install this release there.`,
+      },
+    },
     isConnection: true,
     showAfterMs: momentMs,
     risksSessions: false,

@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import { connectionProblem } from '../../src/operator/health/facts/connection-problem.ts';
+import { refusalOfReport } from '../../src/operator/health/older-release.ts';
+import { encodeReport } from '../../src/operator/health/report.ts';
+
+const way = 'upgrade to 0.5.0 first, or stop all members and upgrade them together';
+
+const reportOf = (version: string): Uint8Array =>
+  encodeReport({ version, notReadyReason: null, vrrp: {}, fenced: [], problems: [] }, 7);
+
+it.each(['0.3.0', '0.4.0', '0.4.2'])('a member of release %s is refused, with the way', (version) => {
+  expect(refusalOfReport('fw2', reportOf(version))).toBe(
+    `fw2 runs ${version}, but 0.5.0 or later is needed: ${way}`,
+  );
+});
+
+it.each(['0.5.0', '0.5.1', '0.6.0', '0.40.0', '10.4.0', 'unknown'])(
+  'a member of release %s is not refused',
+  (version) => expect(refusalOfReport('fw2', reportOf(version))).toBeNull(),
+);
+
+it('a report that cannot be read has no member refused', () => {
+  expect(refusalOfReport('fw2', Buffer.from('{"version":'))).toBeNull();
+});
+
+it('the problem and the connection error of a refused member give the way', () => {
+  const found = connectionProblem(
+    { id: 'fw2', address: '10.77.0.2:7650', reachable: false },
+    {
+      failure: { reason: 'feature-level', code: '', message: '' },
+      silentMs: 0,
+      inboundHost: null,
+      isOutboundOnly: false,
+    },
+  );
+  expect(found).toMatchObject({
+    error: expect.stringContaining(way),
+    problem: {
+      code: 'member-refused',
+      member: 'fw2',
+      message: expect.stringContaining(way),
+      remedy: expect.stringContaining('Install 0.5.0 on each member'),
+    },
+  });
+});
