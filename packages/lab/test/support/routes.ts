@@ -1,12 +1,4 @@
-import { type Cluster, type Firewall, firewallAddresses, plan, waitFor } from '../../src/index.ts';
-
-/** A new cluster raises its feature level a moment after its members are ready. A routing daemon waits for that too. */
-export async function waitFeatureLevel(firewalls: readonly Firewall[]): Promise<void> {
-  await waitFor('the firewalls have the feature level of routed clusters', async () => {
-    const all = await Promise.all(firewalls.map(({ raftwall }) => raftwall.status()));
-    return all.every(({ featureLevel }) => featureLevel >= 2) || null;
-  });
-}
+import { type Cluster, type Firewall, firewallAddresses, plan } from '../../src/index.ts';
 
 /** Sends A's packets through one firewall, and B's through another or the same. */
 export async function route(
@@ -15,7 +7,6 @@ export async function route(
   back: Firewall,
   family?: 4 | 6,
 ): Promise<void> {
-  await waitFeatureLevel([out, back]);
   const [there, home] = [firewallAddresses(out.index), firewallAddresses(back.index)];
   const lines = (ipv4: string, ipv6: string): string[] =>
     [...(family === 6 ? [] : [ipv4]), ...(family === 4 ? [] : [ipv6])].map(

@@ -2,7 +2,6 @@ import { expect, it } from 'vitest';
 import { type Firewall, firewallAddresses, plan, waitFor } from '../../src/index.ts';
 import { Datagrams } from '../support/datagrams.ts';
 import { metricOf } from '../support/metric.ts';
-import { waitFeatureLevel } from '../support/routes.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 const [CLIENT, SERVER] = [4_000, 7_100];
@@ -17,7 +16,6 @@ it.each([
 ])('two firewalls hand out one port, and no reply through %s reaches the wrong client', (_, back) =>
   withCluster({ rules: { extra }, replicationModes: { asymmetric: true } }, async (cluster) => {
     await cluster.waitActive();
-    await waitFeatureLevel(cluster.firewalls);
     const { hostA, hostB } = cluster.topology;
     const hostA2 = await cluster.topology.addSecondHost();
     await hostA.ip([`route replace ${plan.hostB} via ${firewallAddresses(1).left}`]);

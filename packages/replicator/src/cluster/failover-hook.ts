@@ -1,6 +1,4 @@
 import { isWitness } from '../log/cluster-state.ts';
-import { CommandKind } from '../log/command.ts';
-import { isAgreed } from '../log/feature-level.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import type { Questions } from '../log/questions.ts';
 import type { AddressSource, FailoverManager, HookCall } from '../ports.ts';
@@ -159,10 +157,9 @@ export class FailoverHook {
     const others = consensus
       .status()
       .members.filter(({ id }) => id !== this.#node && !isWitness(state.member(id)));
-    const canAsk = isAgreed(state, CommandKind.question);
     this.#isAsking = true;
     const answers = await Promise.all(
-      others.map(({ id, reachable }) => (canAsk && reachable ? this.#ask(id, askMs) : null)),
+      others.map(({ id, reachable }) => (reachable ? this.#ask(id, askMs) : null)),
     );
     this.#isAsking = false;
     if (answers.some((it) => it?.isTaking) || this.#wanted()?.epoch !== call.epoch) return;
@@ -179,7 +176,7 @@ export class FailoverHook {
     const [node, active] = [this.#node, activeOf(logged)];
     // An active node that does not lead is about to be replaced.
     if (!quorum || active === null || active !== leader) return null;
-    if (!(active === node ? group.isReady : isAgreed(state, CommandKind.question))) return null;
+    if (active === node && !group.isReady) return null;
     return { action: active === node ? 'take' : 'release', node, active, epoch: logged.epoch };
   }
 

@@ -1,5 +1,4 @@
 import { CommandKind, encodeCommand, type ProgressCommand } from '../log/command.ts';
-import { isAgreed } from '../log/feature-level.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import type { ConsensusStatus } from '../ports.ts';
 
@@ -27,12 +26,12 @@ export class JoinProgress {
   }
 
   check({ role, quorum, members, commitIndex }: ConsensusStatus): void {
-    const { consensus, state, clock, tasks } = this.#dependencies;
+    const { consensus, clock, tasks } = this.#dependencies;
     const learners = members.filter((member) => member.role === 'learner');
     const ids = new Set(learners.map(({ id }) => id));
     for (const id of this.#said.keys()) if (!ids.has(id)) this.#said.delete(id);
     const isDue = clock.nowMs() - this.#lastMs >= intervalMs;
-    if (role !== 'leader' || !quorum || !isDue || !isAgreed(state, CommandKind.progress)) return;
+    if (role !== 'leader' || !quorum || !isDue) return;
     // Of whom it has not heard yet, a new leader has nothing to say.
     const known = learners.flatMap(({ id, matchIndex }) =>
       matchIndex === null ? [] : [{ id, matchIndex }],

@@ -1,6 +1,5 @@
 import { giveAnswer } from '../log/answer.ts';
 import { CommandKind, type PrepareCommand, type PreparedCommand } from '../log/command.ts';
-import { isAgreed } from '../log/feature-level.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import { proposeRequest } from '../log/propose-request.ts';
 import { countBy } from '../metrics.ts';
@@ -54,12 +53,11 @@ export class Preparation {
   /**
    * Has the group's members prepare for a move to one of `targets`.
    *
-   * @returns those of `targets` that are prepared; all while a member runs a program that does not know of this.
+   * @returns those of `targets` that are prepared.
    * @throws {Error} If the log does not take the question.
    */
   async run(group: string, targets: readonly string[]): Promise<readonly string[]> {
-    const { state, clock, groups } = this.#dependencies;
-    if (!isAgreed(state, CommandKind.prepare)) return targets;
+    const { clock, groups } = this.#dependencies;
     const request = this.#dependencies.newId();
     const prepared = new Set<string>();
     this.#asked = { request, prepared };

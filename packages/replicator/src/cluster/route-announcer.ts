@@ -13,8 +13,6 @@ interface RouteFacts {
   readonly isReady: boolean;
   /** It is not ready for a reason that a quorum would not remove. */
   readonly isBarred: boolean;
-  /** Whether all members understand the reports and queries of a standby that forwards. */
-  readonly mayRelay: boolean;
   /** Of the first group. */
   readonly isMaster: boolean;
 }
@@ -51,12 +49,12 @@ export class RouteAnnouncer {
 
   check(): void {
     const { routeSink, clock, facts } = this.#dependencies;
-    const { isReady, isBarred, mayRelay, isMaster } = facts();
+    const { isReady, isBarred, isMaster } = facts();
     const before = this.#signals;
     // A node that starts is barred until it has checked its kernel, which says nothing about its flows.
     const isUnfit = (isBarred && before.wasReady) || (before.withdrawn && !isReady);
     const withdrawn = this.#withdrawnFor !== null || isUnfit;
-    const ready = isReady && !withdrawn && (isMaster || mayRelay);
+    const ready = isReady && !withdrawn;
     // VIPs attract traffic whether the node is ready or not, and its replies have to take the same way.
     const active = isMaster && (ready || this.#options.movesVips);
     const signals = {

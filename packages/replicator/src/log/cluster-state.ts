@@ -79,7 +79,7 @@ export function refused(reason: RefusedReason): Outcome {
   return refusals[reason];
 }
 
-/** Before, members of older programs would remember whom this one forgets. */
+/** Below it, removed members are kept, as the programs did that wrote such logs. */
 const forgettingLevel = 1;
 
 /** Flows that a cluster carries until its limit is set otherwise. */
@@ -381,9 +381,9 @@ export class ClusterState {
       this.#flowsMax,
       this.#generation,
       this.#config && encodeConfig(this.#config),
-      // Older programs read none of these, nor are there any where the level is not 0.
-      ...(hasExpectations || this.#featureLevel > 0 ? [this.expectations.encode()] : []),
-      ...(this.#featureLevel > 0 ? [this.#featureLevel, this.activations.encode()] : []),
+      this.expectations.encode(),
+      this.#featureLevel,
+      this.activations.encode(),
       ...optional.slice(0, optional.findLastIndex((it) => it !== null) + 1),
     ]);
   }

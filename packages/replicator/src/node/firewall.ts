@@ -10,8 +10,7 @@ import { leaveSteering, Steering } from '../cluster/steering/steering.ts';
 import { CommandFormatError } from '../errors.ts';
 import { addressRoles } from '../flows/address-roles.ts';
 import { ReplicationRules } from '../flows/replication-rules.ts';
-import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../log/command.ts';
-import { isAgreed } from '../log/feature-level.ts';
+import type { BatchCommand } from '../log/command.ts';
 import { countBy } from '../metrics.ts';
 import { serveExplain } from '../operator/checks/explain-answers.ts';
 import { HooksWatch } from '../operator/checks/hooks-watch.ts';
@@ -318,7 +317,7 @@ export class Firewall {
         },
         hasGroup,
         epochs: () =>
-          isAgreed(state, CommandKind.question) && groups.every(isSteady)
+          groups.every(isSteady)
             ? groups.reduce((sum, { name }) => sum + state.group(name).epoch, 0)
             : null,
         activeOf: (flow) => this.groupOfFlow(flow)?.pathSettings.active ?? null,
@@ -336,7 +335,6 @@ export class Firewall {
     const facts = () => ({
       isReady: this.isReady,
       isBarred: groups.some(({ isBarred }) => isBarred),
-      mayRelay: isAgreed(context.state, CommandKind.question),
       isMaster: groups[0]!.activity.mastering,
     });
 
@@ -351,17 +349,13 @@ export class Firewall {
       const message = decodePeerMessage(bytes);
       if (isPathMessage(bytes))
         this.context.path.post({ kind: 'peer', bytes: new Uint8Array(bytes) });
-      else if (message === null) this.#onEarlyCopies(decodeCommand(bytes));
+      else if (message === null) this.context.counters.earlyCopiesSkipped += 1;
       else this.#onPeerMessage(message);
     } catch (error) {
       // A newer release may send what this one cannot read. The log brings the flows anyway.
       if (!(error instanceof CommandFormatError || error instanceof FlowCodecError)) throw error;
       this.context.counters.earlyCopiesSkipped += 1;
     }
-  }
-
-  #onEarlyCopies(command: Command): void {
-    if (command.kind === CommandKind.batch) this.link.older.onEarlyCopies(command);
   }
 
   #onPeerMessage(message: PeerMessage): void {
@@ -387,8 +381,6 @@ export class Firewall {
       this.asymmetry.onRequest(message).catch(onError);
     else if (message.kind === PeerMessageKind.sample)
       this.asymmetry.onSample(message).catch(onError);
-    else if (this.link.older.includes(message.node))
-      this.link.older.onMessage(message).catch(onError);
   }
 
   #onAddresses(): void {

@@ -6,8 +6,6 @@ import type { Steering } from '../cluster/steering/steering.ts';
 import { Domain } from '../flows/domain.ts';
 import type { GroupSelectors } from '../flows/group-selectors.ts';
 import type { ReplicationRules } from '../flows/replication-rules.ts';
-import { CommandKind } from '../log/command.ts';
-import { isAgreed } from '../log/feature-level.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import type { Questions } from '../log/questions.ts';
 import type { CensusDependencies } from '../operator/checks/census.ts';
@@ -105,10 +103,7 @@ export function makeGroupParts(
   role: RolePort,
 ): GroupParts {
   const { node, replication } = options;
-  const isRelaying = (): boolean =>
-    role.isBackup() &&
-    options.applier.writesKernel &&
-    isAgreed(firewall.state, CommandKind.question);
+  const isRelaying = (): boolean => role.isBackup() && options.applier.writesKernel;
   const { selectors, table } = firewall;
   const position = options.groups.findIndex(({ name }) => name === group);
   const isOwnRow = (slot: number): boolean => selectors.indexOfRow(table, slot) === position;

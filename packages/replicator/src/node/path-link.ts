@@ -1,11 +1,9 @@
 import { isWitness } from '../log/cluster-state.ts';
 import type { BatchCommand } from '../log/command.ts';
-import { closedListLevel } from '../log/feature-level.ts';
 import type { ReplicatorOptions } from '../options.ts';
 import type { PathSettings } from '../path/channel.ts';
 import { memberNumberOf } from '../path/generation-clock.ts';
 import type { PathNews } from '../path/path-client.ts';
-import { OlderMembers } from '../table/relay/older-members.ts';
 import type { EventDispatch } from './event-dispatch.ts';
 import type { TrafficGroup } from './group.ts';
 import type { FirewallContext } from './group-parts.ts';
@@ -13,7 +11,6 @@ import { Successors } from './successors.ts';
 
 /** Keeps a firewall's data path informed of the cluster, and carries its messages where it has no link of its own. */
 export class PathLink {
-  readonly older: OlderMembers;
   /** Whether packets have changed a flow here that another node has yet to commit. */
   hasUnreported = false;
   /** Whether a ready standby that is connected gets new flows from the log alone. */
@@ -39,16 +36,6 @@ export class PathLink {
     this.#context = context;
     this.#groups = groups;
     this.#successors = new Successors(context, groups);
-    this.older = new OlderMembers(options.node, {
-      ...context,
-      groupOf: (flow) => groups[context.selectors.indexOf(flow)]?.name,
-      lastPending: (group) => {
-        const capture = groups.find(({ name }) => name === group)?.parts.capture;
-        return capture?.running ? capture.window.lastPending : null;
-      },
-    });
-    for (const { name } of groups)
-      context.questions.serve(`adopt ${name}`, (body) => this.older.adopt(name, body));
   }
 
   async start(events: EventDispatch): Promise<void> {
@@ -120,7 +107,7 @@ export class PathLink {
       hasQuorum: quorum,
       isInSync: this.#groups.every(({ isReady }) => isReady),
       needsLog: standbys.some((id) => peers.includes(id) && !this.#reached.has(id)),
-      commitsRarely: reachesAll && !isRouted && state.featureLevel >= closedListLevel,
+      commitsRarely: reachesAll && !isRouted,
       timeouts: this.#groups[0]!.applier.hold.timeouts,
       groups: this.#groups.map((group) => group.pathSettings),
     };
@@ -138,12 +125,9 @@ export class PathLink {
 
   #send(to: string, bytes: Uint8Array, id: number): void {
     const { consensus, path } = this.#context;
-    const isOlder = this.older.includes(to);
-    const isSent = isOlder
-      ? this.older.send(to, bytes)
-      : (consensus.sendDirect?.(to, bytes) ?? false);
+    const isSent = consensus.sendDirect?.(to, bytes) ?? false;
     if (!isSent && id !== 0) path.post({ kind: 'undelivered', to, id });
-    this.#noteReached(to, isSent && !isOlder);
+    this.#noteReached(to, isSent);
   }
 
   #noteReached(id: string, isReached: boolean): void {

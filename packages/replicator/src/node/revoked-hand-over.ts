@@ -1,8 +1,6 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { pack, unpack } from 'msgpackr';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
-import { CommandKind } from '../log/command.ts';
-import { isAgreed } from '../log/feature-level.ts';
 import type { Questions } from '../log/questions.ts';
 import { Reason } from '../path/plan-facts.ts';
 import { activeOf } from '../role/state.ts';
@@ -81,8 +79,7 @@ export class RevokedHandOver {
 
   /** @returns whether the active node has deleted them all */
   async #askAll(active: string, isOver: () => boolean): Promise<boolean> {
-    const { state, clock } = this.#context;
-    if (!isAgreed(state, CommandKind.question)) return false;
+    const { clock } = this.#context;
     for (let tries = 0; tries < triesMax && !isOver(); tries += 1) {
       const outcome = await this.#askOnce(active, isOver);
       if (outcome !== 'incomplete') return outcome === 'done';

@@ -13,7 +13,6 @@ import { BatchNotes } from '../log/batch-notes.ts';
 import { type Commit, PathEvent } from './channel.ts';
 import type { PathContext } from './context.ts';
 import { hasStatusOf, isRevised, phaseOf } from './merge.ts';
-import { olderCommitGeneration } from './older-records.ts';
 import { Verdict } from './peer-message.ts';
 import type { Pending } from './pending-records.ts';
 
@@ -83,14 +82,12 @@ export class Commits {
       if (kind > OperationKind.delete || kind === OperationKind.touch) continue;
       const key = this.#key.read(keys, reader.keyOffset);
       const known = context.records.find(key);
-      let generation = kind === OperationKind.create ? notes.nextGeneration() : 0;
+      const generation = kind === OperationKind.create ? notes.nextGeneration() : 0;
       this.#buckets[this.#bucketOf(key) + changedAt] = index;
       if (generation > 0) this.#noteCreate(key, generation, reader.fields);
       if (known === undefined) continue;
       if (kind === OperationKind.create && generation === 0) resynced.add(known);
-      if (!generations) generation = olderCommitGeneration(context, known, kind, reader.fields);
-      if (kind === OperationKind.create || generation > 0)
-        this.#onCreate(known, reader.fields, generation);
+      if (kind === OperationKind.create) this.#onCreate(known, reader.fields, generation);
       else if (!known.isLogged) continue;
       else if (kind === OperationKind.delete)
         this.#onDelete(known, notes.takeRevoked(reader.fields));
@@ -143,7 +140,7 @@ export class Commits {
     else this.#context.records.remove(record);
   }
 
-  /** @param generation 0 if a resync has found the flow */
+  /** @param generation 0 if a resync has found the flow, or a release before 0.3.0 has logged it */
   #onCreate(known: Pending, flow: FlowFields, generation: number): void {
     const { records, generations } = this.#context;
     // A replayed create is older than any event of this run.

@@ -16,8 +16,6 @@ export const MessageFlag = {
   claim: 1,
   /** The sender's kernel has every flow of the table that still lives. */
   inSync: 2,
-  /** Translated from a release without generations. */
-  older: 4,
   /** A held reply or a standby waits for the commit of records that were sent before. */
   urgent: 8,
 } as const;
@@ -37,7 +35,7 @@ export const Verdict = {
   /** Only for rows, and never sent: the kernel has no capacity, or the row lacks its sequence offsets. */
   full: 6,
   incomplete: 7,
-  /** An operator or a program has deleted the connection on the MASTER. Releases before 0.5.0 take it for a conflict. */
+  /** An operator or a program has deleted the connection on the MASTER. */
   revoked: 8,
 } as const;
 

@@ -5,7 +5,6 @@ import { copiedWindowMs } from '../options.ts';
 import { Alarm } from '../tasks.ts';
 import type { Commits } from './commits.ts';
 import type { PathContext } from './context.ts';
-import { olderRecordGeneration } from './older-records.ts';
 import { MessageFlag, type PathMessage, recordsMax, Verdict } from './peer-message.ts';
 import type { Peers } from './peers.ts';
 import type { Pending } from './pending-records.ts';
@@ -153,20 +152,17 @@ export class PeerRecords {
     return generations.ageMs(-tag) < this.#context.tenureMs(group);
   }
 
-  /** Older releases send no time. */
-  #hasWaited({ flags, clock }: PathMessage): boolean {
-    return (flags & MessageFlag.older) === 0 && this.#context.generations.ageMs(clock) >= repeatMs;
+  #hasWaited({ clock }: PathMessage): boolean {
+    return this.#context.generations.ageMs(clock) >= repeatMs;
   }
 
   /** @returns null if the sender has yet to apply a commit of the key, or this node has */
   #generationOf(
-    { flags, index }: PathMessage,
+    { index }: PathMessage,
     known: Pending | undefined,
     flow: FlowFields,
     tag: number,
   ): number | null {
-    if (flags & MessageFlag.older)
-      return olderRecordGeneration(this.#context, known, flow, tag > 0);
     if (tag !== 0 && Math.abs(tag) === known?.generation) return known.generation;
     if (tag > 0 && !isClosingTcp(flow) && this.#commits.isNewest(tag)) return tag;
     if (!this.#commits.isCurrent(this.#key, index)) return null;

@@ -5,9 +5,6 @@ import { nextBeatMs } from '../tasks.ts';
 import { encodeReachMessage, type ReachMessage, type Summary } from './messages.ts';
 import { retryMs, roundMs, silentPeerMs } from './pace.ts';
 
-/** Members of release 0.4.0 have it too, and skip these messages. */
-const featureLevelMin = 4;
-
 type StateMessage = Extract<ReachMessage, { kind: 'state' }>;
 type OwnState = Pick<StateMessage, 'wantsPaths' | 'isSound'> & { readonly summary: Summary };
 
@@ -60,9 +57,8 @@ export class ReachPeers {
     this.#summary = summary;
     const version = `${this.#runId} ${this.#serial}`;
     for (const member of this.#dependencies.state.members()) {
-      const { id, featureLevel } = member;
-      if (id === this.#address.node || isWitness(member) || featureLevel < featureLevelMin)
-        continue;
+      const { id } = member;
+      if (id === this.#address.node || isWitness(member)) continue;
       const [peer, sent] = [this.all.get(id), this.#sent.get(id)];
       const knows = peer?.version ?? '';
       const key = `${version} ${peer?.version} ${wantsPaths} ${isSound}`;

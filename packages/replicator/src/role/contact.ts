@@ -52,7 +52,7 @@ export function observeContact(turn: Turn, policy: ModePolicy, hasWritten: boole
   if (!state.hasQuorum) return;
   if (othersAreMajority(turn)) contact.majorityAtMs = nowMs;
   contact.hadMajority = nowMs - contact.majorityAtMs < options.activity.holderLostMs;
-  // The log may still connect two firewalls that do not reach each other. Releases before 0.3.0 send no beacons.
+  // The log may still connect two firewalls that do not reach each other.
   const isOverdue = time.hasPassed(Math.max(contact.atMs, contact.askedAtMs) + 2 * beaconMs);
   if (!isOverdue || activeOf(turn.group) === null || awaitsSuccessor(turn)) return;
   contact.askedAtMs = nowMs;

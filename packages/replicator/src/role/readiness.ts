@@ -11,22 +11,16 @@ import {
 } from './not-ready.ts';
 import type { ActiveReport, Readiness, Turn } from './state.ts';
 
-/** From this feature level on, an active node's heartbeats have a `CaptureState`. */
-const reportingLevel = 2;
-
 /** The node has to prove again that its kernel is complete. */
 export function resetReadiness({ state }: Turn): void {
   state.readiness = { name: 'waiting' };
 }
 
-/** Every entry of a node that does not report counts as complete. */
-export function noteActiveReport({ state, facts, group }: Turn, report: ActiveReport): void {
+export function noteActiveReport({ state }: Turn, report: ActiveReport): void {
   const { index, capture } = report;
-  const reports = (facts.log.member(group.node ?? '')?.featureLevel ?? 0) >= reportingLevel;
-  if (reports && capture === CaptureState.unknown) return;
-  state.activeHasGap = reports && capture === CaptureState.gap;
-  if (state.activeHasGap || index <= state.complete.index) return;
-  state.complete = reports ? report : { ...report, asOfIndex: index };
+  if (capture === CaptureState.unknown) return;
+  state.activeHasGap = capture === CaptureState.gap;
+  if (!state.activeHasGap && index > state.complete.index) state.complete = report;
 }
 
 /** @param mayAdvance false if `facts.kernelIndex` cannot be trusted */

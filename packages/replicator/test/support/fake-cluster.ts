@@ -120,7 +120,7 @@ export class FakeNode implements Consensus {
   #connected = true;
   /** What it proposes reaches the log, and nothing of the log reaches it. */
   deaf = false;
-  /** It runs a program from before feature levels: it says nothing of one. */
+  /** It announces the feature level of the previous release. */
   isOlder = false;
   vrrp: VrrpState = 'BACKUP';
   mastering = false;
@@ -338,7 +338,7 @@ export class FakeNode implements Consensus {
     await Promise.resolve();
     if (!this.connected || !this.#running) throw new NotLeaderError(null);
     if (this.#cluster.drops(decodeCommand(command))) throw new ProposalDroppedError('by the test');
-    const index = this.#cluster.append(this.isOlder ? withoutLevel(command) : command);
+    const index = this.#cluster.append(this.isOlder ? withPreviousLevel(command) : command);
     if (this.deaf) throw new ProposalUnknownError('this node is deaf');
     return this.outcomes.get(index)!;
   }
@@ -501,10 +501,10 @@ export class FakeNode implements Consensus {
   }
 }
 
-function withoutLevel(data: Uint8Array): Uint8Array {
+function withPreviousLevel(data: Uint8Array): Uint8Array {
   const command = decodeCommand(data);
   if (command.kind !== CommandKind.member) return data;
-  return encodeCommand({ ...command, featureLevel: 0 });
+  return encodeCommand({ ...command, featureLevel: command.featureLevel - 1 });
 }
 
 /** Three nodes, the first of which is MASTER and active. */

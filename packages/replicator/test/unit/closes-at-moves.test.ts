@@ -6,11 +6,13 @@ const TIME_WAIT = 7;
 const closed = (sport?: number) => flowOf({ sport, state: TIME_WAIT, timeoutSeconds: 120 });
 
 /** A connection of this age has just closed on fw1. No other node knows that yet. */
-async function justClosed(featureLevel: number, ageMs: number) {
+async function justClosed(isRare: boolean, ageMs: number) {
   const parts = await site();
   const { clock, fw1 } = parts;
-  Object.defineProperty(fw1.state, 'featureLevel', { value: featureLevel });
-  fw1.replicator.parts.firewall!.link.publish();
+  const { link, groups } = fw1.replicator.parts.firewall!;
+  // A standby that forwards makes the commits frequent.
+  Object.defineProperty(groups[0]!.parts.forwarders, 'isShared', { value: !isRare });
+  link.publish();
   fw1.kernel.born(flowOf());
   await clock.advance(ageMs);
   // The first close after a silence would leave at once.
@@ -23,41 +25,35 @@ async function justClosed(featureLevel: number, ageMs: number) {
 }
 
 describe.each([
-  { commits: 'rare', featureLevel: 4, ageMs: 10 },
-  { commits: 'rare', featureLevel: 4, ageMs: 5_000 },
-  { commits: 'frequent', featureLevel: 3, ageMs: 10 },
-  { commits: 'frequent', featureLevel: 3, ageMs: 5_000 },
-])(
-  'a close just before a move, after $ageMs ms, with $commits commits',
-  ({ featureLevel, ageMs }) => {
-    it('reaches the new MASTER if its batch is too late and the daemon exits', async () => {
-      const { clock, fw1, fw2, stall, failOver } = await justClosed(featureLevel, ageMs);
-      stall();
-      fw1.setVrrp('BACKUP');
-      await clock.advance(5);
-      await failOver();
-      expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
-    });
+  { commits: 'rare', ageMs: 10 },
+  { commits: 'rare', ageMs: 5_000 },
+  { commits: 'frequent', ageMs: 10 },
+  { commits: 'frequent', ageMs: 5_000 },
+])('a close just before a move, after $ageMs ms, with $commits commits', ({ commits, ageMs }) => {
+  it('reaches the new MASTER if its batch is too late and the daemon exits', async () => {
+    const { clock, fw1, fw2, stall, failOver } = await justClosed(commits === 'rare', ageMs);
+    stall();
+    fw1.setVrrp('BACKUP');
+    await clock.advance(5);
+    await failOver();
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+  });
 
-    it.each([0, 50])(
-      'reaches it by the log alone, if its data path is %i ms behind',
-      async (ms) => {
-        const { clock, fw1, fw2 } = await justClosed(featureLevel, ageMs);
-        fw1.sendDirect = () => true;
-        fw2.deaf = true;
-        fw1.setVrrp('BACKUP');
-        await clock.advance(20);
-        fw2.kernel.late = new Promise((resolve) => clock.setTimer(ms, resolve));
-        fw2.setVrrp('MASTER');
-        fw2.deaf = false;
-        fw2.catchUp();
-        await clock.advance(3_000);
-        expect(fw2.replicator.groups[0]!.isActive).toBe(true);
-        expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
-      },
-    );
-  },
-);
+  it.each([0, 50])('reaches it by the log alone, if its data path is %i ms behind', async (ms) => {
+    const { clock, fw1, fw2 } = await justClosed(commits === 'rare', ageMs);
+    fw1.sendDirect = () => true;
+    fw2.deaf = true;
+    fw1.setVrrp('BACKUP');
+    await clock.advance(20);
+    fw2.kernel.late = new Promise((resolve) => clock.setTimer(ms, resolve));
+    fw2.setVrrp('MASTER');
+    fw2.deaf = false;
+    fw2.catchUp();
+    await clock.advance(3_000);
+    expect(fw2.replicator.groups[0]!.isActive).toBe(true);
+    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+  });
+});
 
 describe('a copy that the log never gets, on a standby whose daemon is stopped', () => {
   const udp = flowOf({ protocol: 17 });

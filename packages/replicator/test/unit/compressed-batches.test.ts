@@ -9,9 +9,8 @@ const flows = 500;
 const packr = new Packr({ useRecords: false });
 const wrapped = (bytes: Uint8Array) => packr.pack([1, CommandKind.deflated, bytes]);
 
-async function afterBurst(hasOlderMember: boolean) {
+async function afterBurst() {
   const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
-  cluster.node('fw3').isOlder = hasOlderMember;
   await cluster.start();
   cluster.node('fw1').setVrrp('MASTER');
   await cluster.clock.advance(5_000);
@@ -30,15 +29,14 @@ async function afterBurst(hasOlderMember: boolean) {
 }
 
 describe('a long batch', () => {
-  it('is compressed only when every member can read that', async () => {
-    const [mixed, upgraded] = [await afterBurst(true), await afterBurst(false)];
-    expect(mixed.kinds).not.toContain(CommandKind.deflated);
-    expect(upgraded.kinds).toContain(CommandKind.deflated);
-    expect(upgraded.logBytes).toBeLessThan(upgraded.operationBytes / 2);
+  it('is compressed', async () => {
+    const { kinds, logBytes, operationBytes } = await afterBurst();
+    expect(kinds).toContain(CommandKind.deflated);
+    expect(logBytes).toBeLessThan(operationBytes / 2);
   });
 
   it('counts uncompressed towards the next checkpoint', async () => {
-    const { appliedBytes, operationBytes } = await afterBurst(false);
+    const { appliedBytes, operationBytes } = await afterBurst();
     expect(appliedBytes).toBeGreaterThan(operationBytes);
   });
 

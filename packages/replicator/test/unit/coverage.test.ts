@@ -198,32 +198,4 @@ describe('explain', () => {
     const { flows } = await explain(await mixedCluster(), {});
     expect(flows.slice(-2).map(({ flow }) => flow.original.sport)).toEqual([9, 10]);
   });
-
-  it('is refused while a member is too old for the question', async () => {
-    const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
-    cluster.node('fw3').isOlder = true;
-    await cluster.start();
-    const refusal = adminOf(cluster.node('fw2'))
-      .explain({})
-      .catch((error) => error);
-    await cluster.clock.advance(3_500);
-    expect(await refusal).toMatchObject({ code: 'unsupported' });
-  });
-
-  it('waits for members that are about to agree on the feature level', async () => {
-    const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
-    const fw3 = cluster.node('fw3');
-    fw3.isOlder = true;
-    await cluster.start();
-    cluster.node('fw1').setVrrp('MASTER');
-    const asked = adminOf(cluster.node('fw2'))
-      .explain({})
-      .catch((error) => error);
-    await cluster.clock.advance(500);
-    fw3.kill();
-    fw3.isOlder = false;
-    await fw3.start();
-    await cluster.clock.advance(2_500);
-    expect(await asked).toMatchObject({ matched: 0 });
-  });
 });

@@ -1,6 +1,5 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { packFlows } from '../../src/flows/packed-flows.ts';
 import { CommandKind } from '../../src/log/command.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
@@ -272,14 +271,5 @@ it('a former MASTER keeps its own flows for as long as it has no link to the act
   await clock.advance(100_000);
   [fw1.status, cluster.takesDirect] = [status, true];
   await clock.advance(2_000);
-  expect(cluster.nodes.map(portIn)).toEqual([5_000, 5_000, 5_000]);
-});
-
-it('the active node takes the flows that a former MASTER of release 0.3.0 hands over', async () => {
-  const { cluster, clock, fw2 } = await site();
-  const { questions } = fw2.replicator.parts.firewall.context;
-  const answers = questions.ask(['fw1'], 'adopt default', packFlows([use(5_000)]));
-  await clock.advance(1_000);
-  expect([...(await answers).get('fw1')]).toEqual([1]);
   expect(cluster.nodes.map(portIn)).toEqual([5_000, 5_000, 5_000]);
 });

@@ -3,7 +3,6 @@ import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind } from '../../src/log/command.ts';
 import { failoversOf } from '../../src/operator/health/failover-history.ts';
 import { problem } from '../../src/operator/health/registry/problems.ts';
-import { FakeCluster } from '../support/fake-cluster.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 
 type Scene = Awaited<ReturnType<typeof watchedCluster>>;
@@ -84,17 +83,6 @@ it('a restart does not record the activations of the replayed log again', async 
   await clock.advance(5_000);
   expect(admin.failovers()).toMatchObject([{ to: 'fw1', cause: 'first-start' }]);
   expect(cluster.commands().filter(({ kind }) => kind === CommandKind.question)).toEqual(before);
-});
-
-it('with an older member the failover is listed, and nothing new gets into the log', async () => {
-  const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
-  cluster.node('fw3').isOlder = true;
-  await cluster.start();
-  const { admin, node } = new WatchedNode(cluster.node('fw1'), 'follow', () => []);
-  node.setVrrp('MASTER');
-  await cluster.clock.advance(5_000);
-  expect(admin.failovers()).toMatchObject([{ to: 'fw1', atMs: null, cause: 'unknown' }]);
-  expect(cluster.commands().filter(({ kind }) => kind === CommandKind.question)).toEqual([]);
 });
 
 it('refused and repeated activations are no failovers, and each group has its own', () => {

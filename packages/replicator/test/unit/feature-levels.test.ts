@@ -1,19 +1,16 @@
-import { OperationWriter } from '@raftwall/flow-table';
 import { Packr, Unpackr } from 'msgpackr';
 import { type ClusterConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
 import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
-import { featureLevelOf, ownFeatureLevel } from '../../src/log/feature-level.ts';
 import { Admin } from '../../src/operator/admin/admin.ts';
 import { TokenLog } from '../../src/operator/admin/token-log.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
-import { flowOf } from '../support/flows.ts';
 
 const adminOf = ({ replicator }: FakeNode) =>
   new Admin({ vrrpMode: 'follow', transferTimeoutMs: 1_000 }, replicator);
 
-/** A cluster in which these members run a program from before feature levels. */
+/** A cluster in which these members run the previous release. */
 async function clusterWithOlder(...older: string[]): Promise<FakeCluster> {
   const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
   for (const id of older) cluster.node(id).isOlder = true;
@@ -24,86 +21,46 @@ async function clusterWithOlder(...older: string[]): Promise<FakeCluster> {
 
 const levelsOf = (cluster: FakeCluster) => cluster.nodes.map(({ state }) => state.featureLevel);
 const kindsOf = (cluster: FakeCluster) => cluster.commands().map(({ kind }) => kind);
-const newerKinds = (cluster: FakeCluster) =>
-  kindsOf(cluster).filter((kind) => featureLevelOf(kind) > 0);
+const raisesOf = (cluster: FakeCluster) =>
+  cluster.commands().flatMap((it) => (it.kind === CommandKind.feature ? it.level : []));
 
 describe('feature levels', () => {
-  it('every kind of command that came later than the first release has one that this program knows', () => {
-    const levels = Object.values(CommandKind).map((kind) => [kind, featureLevelOf(kind)]);
-    for (const [kind = 0, level] of levels)
-      expect(level).toBe(
-        Number(kind > CommandKind.rollCall) +
-          Number(kind > CommandKind.prepared) +
-          Number(kind > CommandKind.answer),
-      );
-    expect(ownFeatureLevel).toBe(5);
-  });
-
   it('the leader raises the level once, when every member has said that it knows it', async () => {
     const cluster = await clusterWithOlder();
     expect(levelsOf(cluster)).toEqual([5, 5, 5]);
-    expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
+    expect(raisesOf(cluster)).toEqual([5]);
     cluster.elect('fw2');
     await cluster.clock.advance(10_000);
-    expect(newerKinds(cluster)).toEqual([CommandKind.feature]);
+    expect(raisesOf(cluster)).toEqual([5]);
     expect(kindsOf(cluster)).not.toContain(CommandKind.rollCall);
     const status = adminOf(cluster.node('fw3')).status();
     expect(status.featureLevel).toBe(5);
     expect(status.members.map(({ featureLevel }) => featureLevel)).toEqual([5, 5, 5]);
   });
 
-  it('while one member is older, nothing that it cannot read comes into the log', async () => {
+  it('the level stays that of the previous release until its last member is upgraded', async () => {
     const cluster = await clusterWithOlder('fw3');
-    cluster.learners.set('fw9', 3);
-    const survey = expect(adminOf(cluster.node('fw2')).survey()).rejects.toMatchObject({
-      code: 'unsupported',
-      message: expect.stringContaining('upgrade or start raftwalld on fw3, fw9'),
-    });
-    await cluster.clock.advance(5_000);
-    await survey;
-    cluster.learners.clear();
-    // Tables that differ are found by their digests, and not compared further.
-    const writer = new OperationWriter();
-    writer.create(flowOf());
-    cluster.node('fw2').table.apply(writer.finish());
-    const verify = adminOf(cluster.node('fw1')).verify(false);
-    await cluster.clock.advance(10_000);
-    expect(await verify).toMatchObject({ equal: false, rangesCompared: 0 });
-    expect(newerKinds(cluster)).toEqual([]);
-    expect(levelsOf(cluster)).toEqual([0, 0, 0]);
-  });
-
-  it('and when it is upgraded, and nobody else is older, the level is raised', async () => {
-    const cluster = await clusterWithOlder('fw3');
+    expect(levelsOf(cluster)).toEqual([4, 4, 4]);
     const older = cluster.node('fw3');
     older.kill();
     older.isOlder = false;
     await older.start();
     await cluster.clock.advance(1_000);
     expect(levelsOf(cluster)).toEqual([5, 5, 5]);
-    const survey = adminOf(cluster.node('fw2')).survey();
-    await cluster.clock.advance(1_000);
-    expect((await survey).nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
   });
 
-  it.each([
-    [[], true],
-    [['fw3'], false],
-  ])(
-    'with the older members %j, a token is committed and stored: %s',
-    async (older, isCommitted) => {
-      const cluster = await clusterWithOlder(...older);
-      const record = { type: 'api', name: 'ops', version: 1_800_000_000_000, details: '' } as const;
-      const commit = new TokenLog(cluster.node('fw2').replicator).commit(record);
-      await cluster.clock.advance(1_000);
-      expect(await commit).toBe(isCommitted);
-      const restored = new ClusterState();
-      restored.replaceWith(ClusterState.decode(cluster.node('fw1').state.encode()));
-      expect(restored.tokens.all()).toEqual(isCommitted ? [record] : []);
-    },
-  );
+  it('a cluster whose last member has never started has level 0, and commits and stores a token', async () => {
+    const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
+    for (const id of ['fw1', 'fw2']) await cluster.node(id).start();
+    const record = { type: 'api', name: 'ops', version: 1_800_000_000_000, details: '' } as const;
+    const commit = new TokenLog(cluster.node('fw2').replicator).commit(record);
+    await cluster.clock.advance(1_000);
+    expect(await commit).toBe(true);
+    const restored = ClusterState.decode(cluster.node('fw1').state.encode());
+    expect([restored.featureLevel, restored.tokens.all()]).toEqual([0, [record]]);
+  });
 
-  it('a new leader that was older when the others said their levels asks them once', async () => {
+  it('a leader whose stored state lacks the levels of the others asks them once', async () => {
     const cluster = await clusterWithOlder('fw1');
     const leader = cluster.node('fw1');
     leader.kill();
@@ -129,9 +86,8 @@ describe('feature levels', () => {
     expect(decodeCommand(older)).toMatchObject({ node: 'fw1', ready: true, featureLevel: 0 });
   });
 
-  it('the level is in the state that checkpoints and snapshots keep, and older programs can read a state without', () => {
+  it('the level is in the state that checkpoints and snapshots keep', () => {
     const state = new ClusterState();
-    expect(new Unpackr({ useRecords: false }).unpack(state.encode())).toHaveLength(6);
     state.raiseFeatureLevel({ kind: CommandKind.feature, level: 1 });
     announce(state, 'fw2');
     const copy = ClusterState.decode(state.encode());
@@ -166,7 +122,7 @@ describe('what a removed member has said', () => {
     expect(state.member('fw2')).toMatchObject({ level: false });
   });
 
-  it('is kept while a member is older, which would keep it too', () => {
+  it('is kept at level 0, as the programs did that wrote such logs', () => {
     const state = new ClusterState();
     announce(state, 'fw2');
     state.configure(without);

@@ -8,11 +8,14 @@ const way = 'upgrade to 0.5.0 first, or stop all members and upgrade them togeth
 const reportOf = (version: string): Uint8Array =>
   encodeReport({ version, notReadyReason: null, vrrp: {}, fenced: [], problems: [] }, 7);
 
-it.each(['0.3.0', '0.4.0', '0.4.2'])('a member of release %s is refused, with the way', (version) => {
-  expect(refusalOfReport('fw2', reportOf(version))).toBe(
-    `fw2 runs ${version}, but 0.5.0 or later is needed: ${way}`,
-  );
-});
+it.each(['0.3.0', '0.4.0', '0.4.2'])(
+  'a member of release %s is refused, with the way',
+  (version) => {
+    expect(refusalOfReport('fw2', reportOf(version))).toBe(
+      `fw2 runs ${version}, but 0.5.0 or later is needed: ${way}`,
+    );
+  },
+);
 
 it.each(['0.5.0', '0.5.1', '0.6.0', '0.40.0', '10.4.0', 'unknown'])(
   'a member of release %s is not refused',

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
 import { Admin } from '../../src/operator/admin/admin.ts';
 import { activityDefaults } from '../../src/options.ts';
-import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
+import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
 const { prepareMs } = activityDefaults;
@@ -149,21 +149,6 @@ describe('before addresses are moved on purpose', () => {
       await refused;
     },
   );
-
-  it('nobody is asked while a member runs a program that would not understand it', async () => {
-    const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
-    cluster.node('fw3').isOlder = true;
-    await cluster.start();
-    cluster.node('fw1').setVrrp('MASTER');
-    await cluster.clock.advance(300);
-    const moved = transfer(cluster.node('fw1'), 'fw2');
-    await cluster.clock.advance(100);
-    expect(files(cluster)).toEqual([0, 1, 0]);
-    moveTo(cluster, 'fw2');
-    await cluster.clock.advance(200);
-    await moved;
-    expect(cluster.commands().some(({ kind }) => kind === CommandKind.prepare)).toBe(false);
-  });
 });
 
 it('V4 leaving: the address is given up when another kernel has all flows', async () => {

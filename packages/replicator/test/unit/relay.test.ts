@@ -12,9 +12,8 @@ const udp = (timeoutSeconds: number) =>
   flowOf({ protocol: 17, timeoutSeconds, status: Status.confirmed | Status.seenReply });
 
 /** fw1 is active. */
-async function site(hasOlderMember = false) {
+async function site() {
   const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
-  cluster.node('fw3').isOlder = hasOlderMember;
   cluster.takesDirect = true;
   for (const node of cluster.nodes) await node.start();
   const [fw1, fw2, fw3] = [cluster.node('fw1'), cluster.node('fw2'), cluster.node('fw3')];
@@ -218,13 +217,6 @@ describe('a flow that passes a standby', () => {
     await clock.advance(70_000);
     expect(cluster.nodes.map(({ table }) => table.size)).toEqual([1, 1, 1]);
     expect(fw2.kernel.log.filter((it) => it.startsWith('delete'))).toEqual([]);
-  });
-
-  it('reaches a member of release 0.1.0 through the log', async () => {
-    const { clock, fw2, fw3 } = await site(true);
-    fw2.kernel.born(flowOf());
-    await clock.advance(10);
-    expect(fw3.kernel.has(flowOf())).toBe(true);
   });
 
   it('is reported to the next active node if none was active', async () => {

@@ -23,11 +23,10 @@ function signalsOf({ routeSink }: FakeNode): string {
 }
 
 /** fw1 is active. */
-async function site(vrrpMode: VrrpMode | null = null, hasOlderMember = false) {
+async function site(vrrpMode: VrrpMode | null = null) {
   const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
   const [fw1, fw2, fw3] = cluster.nodes as [FakeNode, FakeNode, FakeNode];
   cluster.takesDirect = true;
-  fw3.isOlder = hasOlderMember;
   for (const node of cluster.nodes) {
     giveRouteSink(node, true);
     await node.start({ vrrpMode });
@@ -77,11 +76,6 @@ describe('the signals to a routing daemon', () => {
       expect(signalsOf(fw2)).toBe(withdrawn ? 'withdrawn' : '');
     },
   );
-
-  it('draw no traffic to a standby while a member runs an older release', async () => {
-    const { fw1, fw2 } = await site('follow', true);
-    expect([fw1, fw2].map(signalsOf)).toEqual(['active ready wasReady', 'wasReady']);
-  });
 
   it('a standby that stops waits for the routers, and for its last report', async () => {
     const { cluster, clock, fw2, fw3 } = await site();

@@ -138,15 +138,6 @@ describe('a connection that closes before its commit', () => {
     await clock.advance(12_000);
     expect(fw2.table.find(flowOf())).not.toBe(-1);
   });
-
-  it('gets a row while a member runs release 0.3.0', async () => {
-    const { clock, fw1, fw2 } = await opened();
-    Object.defineProperty(fw1.state, 'featureLevel', { value: 3 });
-    fw1.replicator.parts.firewall!.link.publish();
-    fw1.kernel.changed(closed());
-    await clock.advance(100);
-    expect(fw2.table.size).toBe(2);
-  });
 });
 
 describe('between two commits', () => {

@@ -3,7 +3,6 @@ import type { FlowFields } from '@raftwall/flow-table';
 import { AddressFamily } from '@raftwall/netlink/constants';
 import { type ClusterState, isWitness } from '../../log/cluster-state.ts';
 import { CommandKind, encodeCommand } from '../../log/command.ts';
-import { isAgreed } from '../../log/feature-level.ts';
 import { noOwner, type SteeringMap, type SteeringMember } from '../../log/steering-map.ts';
 import type { Clock, Consensus } from '../../ports.ts';
 import type { ForwardingFault } from '../../role/not-ready.ts';
@@ -359,8 +358,8 @@ export function leaveSteering(node: string, log: LogAccess): void {
   if (map !== log.state.steering) proposeMap(log, map);
 }
 
-function proposeMap({ state, consensus, tasks, newId }: LogAccess, changed: SteeringMap): void {
-  if (!isAgreed(state, CommandKind.steering) || !consensus.status().quorum) return;
+function proposeMap({ consensus, tasks, newId }: LogAccess, changed: SteeringMap): void {
+  if (!consensus.status().quorum) return;
   const map = { ...changed, revision: changed.revision + 1, cookie: changed.cookie || newId() };
   tasks.run('steering', () =>
     consensus.propose(encodeCommand({ kind: CommandKind.steering, map })),

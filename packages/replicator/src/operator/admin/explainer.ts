@@ -4,8 +4,6 @@ import { RefusalError } from '../../errors.ts';
 import { packFlows, unpackFlows } from '../../flows/packed-flows.ts';
 import { isClosedTcp } from '../../flows/tcp-tracking.ts';
 import { isWitness } from '../../log/cluster-state.ts';
-import { CommandKind } from '../../log/command.ts';
-import { requireAgreed } from '../../log/feature-level.ts';
 import { Turns } from '../../tasks.ts';
 import { standbysOf } from '../checks/coverage-board.ts';
 import { ExplainTopic, findingsIn, type Matches } from '../checks/explain-answers.ts';
@@ -92,12 +90,6 @@ export class Explainer {
     const { state } = this.#node.dependencies;
     await requireQuorum(this.#node, 'without a quorum, explain works only on the MASTER');
     const { members } = consensus.status();
-    await requireAgreed(
-      this.#node.dependencies,
-      CommandKind.question,
-      'explain',
-      members.map(({ id }) => id),
-    );
     const matches = await this.#match(query);
     const listed = matches
       .flatMap(({ active, flows, reasons }) =>

@@ -2,8 +2,6 @@ import { ConfigChangeInProgressError, LearnerNotLevelError, NotLeaderError } fro
 import { behindOf } from '../../cluster/join-progress.ts';
 import { RefusalError } from '../../errors.ts';
 import { isWitness } from '../../log/cluster-state.ts';
-import { CommandKind } from '../../log/command.ts';
-import { isAgreed } from '../../log/feature-level.ts';
 import type { MemberChange } from '../../ports.ts';
 import { policyOf } from '../../role/modes/policies.ts';
 import { pause, until } from '../../tasks.ts';
@@ -69,14 +67,9 @@ export class MemberChanges {
   }
 
   #mayAskLeader(id: string): boolean {
-    const { options, parts, dependencies } = this.#node;
+    const { options, parts } = this.#node;
     const { leader } = parts.consensus.status();
-    return (
-      id === options.node &&
-      leader !== null &&
-      leader !== id &&
-      isAgreed(dependencies.state, CommandKind.settings)
-    );
+    return id === options.node && leader !== null && leader !== id;
   }
 
   /** A removed member gets no answer any more, so only a refusal has one. */

@@ -2,7 +2,6 @@ import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 
 const topic = 'removal-drain';
-const featureLevel = 4;
 
 /** After a transfer, a MASTER with a higher priority takes the VIPs back, with fast adverts even before its removal is committed. So it is drained. */
 export class RemovalDrain {
@@ -27,7 +26,7 @@ export class RemovalDrain {
         active === id && members.some((it) => (it.vrrpPriorities?.[name]?.current ?? own) < own)
       );
     });
-    if (!preempts || this.#node.dependencies.state.featureLevel < featureLevel) return false;
+    if (!preempts) return false;
     await this.#node.parts.questions.ask([id], topic, Uint8Array.of(1));
     return true;
   }

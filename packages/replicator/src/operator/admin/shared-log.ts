@@ -1,5 +1,4 @@
 import { CommandKind } from '../../log/command.ts';
-import { isAgreed, requireAgreed } from '../../log/feature-level.ts';
 import { proposeRequest } from '../../log/propose-request.ts';
 import type { SetBatch } from '../../log/sets/set-table.ts';
 import type { SettingsRevision } from '../../log/settings-history.ts';
@@ -12,17 +11,6 @@ export class SharedLog {
 
   constructor(node: AdministeredNode) {
     this.#node = node;
-  }
-
-  /** Releases up to 0.2.0 can read neither. */
-  get isAgreed(): boolean {
-    return isAgreed(this.#node.dependencies.state, CommandKind.sets);
-  }
-
-  /** @throws {RefusalError} If a member runs such a release. */
-  requireAgreed(what: string): Promise<void> {
-    const ids = this.#node.parts.consensus.status().members.map(({ id }) => id);
-    return requireAgreed(this.#node.dependencies, CommandKind.settings, what, ids);
   }
 
   /** @returns false if another revision came first */

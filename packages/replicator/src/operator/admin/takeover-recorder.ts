@@ -1,7 +1,6 @@
 import { encodeTakeover, type Takeover, takeoverTopic } from '../../log/activation-log.ts';
 import { giveAnswer } from '../../log/answer.ts';
 import { CommandKind } from '../../log/command.ts';
-import { isAgreed } from '../../log/feature-level.ts';
 import { countBy } from '../../metrics.ts';
 import { type CauseVerdict, causeOf, reportMs, verdictMs } from '../health/failover-cause.ts';
 import { takeoversOf } from '../health/failover-history.ts';
@@ -78,7 +77,7 @@ export class TakeoverRecorder {
   /** @returns false while the cause is not clear */
   #record(promotion: Promotion, status: NodeStatus): boolean {
     const { dependencies, parts } = this.#node;
-    const { state, clock } = dependencies;
+    const { state } = dependencies;
     const { group, epoch, masterAtMs, activeAtMs } = promotion;
     const failover = takeoversOf(state.activations.decided).find(
       (it) => it.group === group && it.epoch === epoch,
@@ -86,8 +85,6 @@ export class TakeoverRecorder {
     const detail = this.#rebootText(promotion, status);
     if (failover === undefined || (failover.from === failover.to && detail === undefined))
       return true;
-    // A new cluster agrees on its feature level at about the time of its first activation.
-    if (!isAgreed(state, CommandKind.question)) return clock.nowMs() - activeAtMs >= verdictMs;
     const takeover = this.#takeoverOf(failover.from, promotion, status);
     if (takeover === null) return false;
     const tookMs = Math.max(1, Math.round(activeAtMs - masterAtMs));

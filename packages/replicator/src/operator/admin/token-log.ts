@@ -1,5 +1,4 @@
 import { CommandKind } from '../../log/command.ts';
-import { isAgreed } from '../../log/feature-level.ts';
 import { proposeRequest } from '../../log/propose-request.ts';
 import type { TokenRecord, TokenTable } from '../../log/token-table.ts';
 import type { AdministeredNode } from './administered-node.ts';
@@ -16,11 +15,6 @@ export class TokenLog {
     return this.#node.dependencies.state.tokens;
   }
 
-  /** Whether all members can read token records. Releases up to 0.2.0 cannot. */
-  get isAgreed(): boolean {
-    return isAgreed(this.#node.dependencies.state, CommandKind.token);
-  }
-
   /** Index of the entry that added a member, 0 for a first one; null if it is not a member. It changes when the id joins again. */
   joinedAt(id: string): number | null {
     const { config } = this.#node.dependencies.state;
@@ -31,7 +25,6 @@ export class TokenLog {
   /** @returns Whether the record is surely committed. */
   async commit(record: TokenRecord): Promise<boolean> {
     if (!this.applied.lacks(record)) return true;
-    if (!this.isAgreed) return false;
     const log = { ...this.#node.dependencies, ...this.#node.parts };
     return await proposeRequest({ kind: CommandKind.token, record }, log).then(
       () => true,

@@ -1,7 +1,6 @@
 import { giveAnswer } from '../../log/answer.ts';
 import type { ClusterState } from '../../log/cluster-state.ts';
 import { CommandKind, type SurveyCommand, type SurveyedCommand } from '../../log/command.ts';
-import { requireAgreed } from '../../log/feature-level.ts';
 import { LateAnswer, type LateAnswerDependencies } from '../../log/late-answer.ts';
 import { proposeRequest } from '../../log/propose-request.ts';
 import { countBy, type ReplicatorCounters } from '../../metrics.ts';
@@ -82,8 +81,6 @@ export class Survey {
   async #ask(): Promise<SurveyReport> {
     const { consensus, clock } = this.#dependencies;
     const members = consensus.status().members.map(({ id }) => id);
-    const what = 'comparing the settings of the members';
-    await requireAgreed(this.#dependencies, CommandKind.survey, what, members);
     const asked: Asked = { request: this.#dependencies.newId(), answers: new Map() };
     this.#asked = asked;
     const { request } = asked;

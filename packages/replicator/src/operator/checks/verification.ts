@@ -7,7 +7,6 @@ import {
   type VerificationCommand,
   type VerifiedCommand,
 } from '../../log/command.ts';
-import { isAgreed } from '../../log/feature-level.ts';
 import { LateAnswer, type LateAnswerDependencies } from '../../log/late-answer.ts';
 import { proposeRequest } from '../../log/propose-request.ts';
 import type { VerifyReport } from '../views/admin-port.ts';
@@ -148,9 +147,7 @@ export class Verification {
     if (own === undefined) return different;
     for (const { ranges } of verified.values())
       different.addAll(KeyRanges.inWhichDiffer(ranges, own));
-    // Older programs compare digests alone.
-    const isAsked = isAgreed(this.#dependencies.state, CommandKind.compare);
-    if (different.size === 0 || !isAsked) return new KeyRanges();
+    if (different.size === 0) return different;
     const some = different.within(this.#options.listedFlowsMax, own);
     const kind = CommandKind.compare;
     const question = { kind, request, reference, ranges: some.bytes, repair };

@@ -43,11 +43,6 @@ export class CaptureWindow {
     this.expectations = new ExpectationCapture(context, (it) => this.isKnown(probe.set(it)));
   }
 
-  /** The batch that has, or will have, the newest change. */
-  get lastPending(): number {
-    return this.outbox.lastProposed + (this.#isEmpty ? 0 : 1);
-  }
-
   get oldestUncommittedMs(): number {
     const sinceMs = this.outbox.batches[0]?.madeAtMs ?? this.#sinceMs;
     return this.outbox.batches.length + this.#count === 0

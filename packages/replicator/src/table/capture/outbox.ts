@@ -1,12 +1,6 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
 import { refused } from '../../log/cluster-state.ts';
-import {
-  type BatchCommand,
-  CommandKind,
-  encodeCommand,
-  encodeDeflated,
-} from '../../log/command.ts';
-import { isAgreed } from '../../log/feature-level.ts';
+import { type BatchCommand, CommandKind, encodeDeflated } from '../../log/command.ts';
 import type { Outcome } from '../../ports.ts';
 import { Alarm, pause } from '../../tasks.ts';
 import type { TableContext } from '../context.ts';
@@ -71,11 +65,10 @@ export class Outbox {
   }
 
   add(content: Content, flows: PendingFlows, madeAtMs: number): void {
-    const { state, group, options } = this.#context;
+    const { group, options } = this.#context;
     const writer = { group, epoch: this.epoch, node: options.node };
     const sequence = ++this.lastProposed;
-    const encode = isAgreed(state, CommandKind.deflated) ? encodeDeflated : encodeCommand;
-    const command = encode({ kind: CommandKind.batch, ...writer, sequence, ...content });
+    const command = encodeDeflated({ kind: CommandKind.batch, ...writer, sequence, ...content });
     this.pendingFlows += flows.live;
     this.batches.push({ sequence, command, flows, madeAtMs, state: 'queued' });
     this.#sendEach('queued', options.capture.batchesInFlightMax);

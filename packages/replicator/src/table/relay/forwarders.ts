@@ -1,6 +1,4 @@
 import { packFlows } from '../../flows/packed-flows.ts';
-import { CommandKind } from '../../log/command.ts';
-import { isAgreed } from '../../log/feature-level.ts';
 import { countBy } from '../../metrics.ts';
 import { Verdict } from '../../path/peer-message.ts';
 import type { TableContext } from '../context.ts';
@@ -9,7 +7,7 @@ import { encodePeerMessage, type PeerMessage, PeerMessageKind } from './messages
 
 const intervalMs = 2_000;
 
-/** Lets the active node of a group know which standbys forward its flows. They send reports without flows, which release 0.2.0 reads too. */
+/** Lets the active node of a group know which standbys forward its flows. They send reports without flows. */
 export class Forwarders {
   readonly members = new Set<string>();
   readonly #context: TableContext;
@@ -30,7 +28,7 @@ export class Forwarders {
     const { state, consensus, clock, newId, group, options } = this.#context;
     const { node, epoch } = state.group(group);
     if (verdict === 0 && clock.nowMs() - this.#sentAtMs < intervalMs) return;
-    if (node === null || node === options.node || !isAgreed(state, CommandKind.question)) return;
+    if (node === null || node === options.node) return;
     this.#sentAtMs = clock.nowMs();
     const report = {
       group,

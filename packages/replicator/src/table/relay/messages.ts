@@ -1,17 +1,11 @@
 import { Packr } from 'msgpackr';
 import { FieldReader, unpackArray } from '../../log/field-reader.ts';
 
-/** The numbers are part of the protocol between members. */
+/** The numbers are part of the protocol between members. Release 0.2.0 has used 2 to 4 and 7 to 9. */
 export const PeerMessageKind = {
   report: 1,
-  receipt: 2,
-  query: 3,
-  answer: 4,
   sampleRequest: 5,
   sample: 6,
-  claim: 7,
-  refusal: 8,
-  restart: 9,
   beacon: 10,
   proofRequest: 12,
   proofAnswer: 13,
@@ -27,12 +21,12 @@ export const PeerMessageKind = {
 export interface PeerMessage {
   readonly kind: number;
   readonly node: string;
-  /** A receipt has the id of its report, and an answer that of its question. */
+  /** An answer has the id of its question. */
   readonly id: string;
-  /** Of a report or a receipt. */
+  /** Of a message about one traffic group. */
   readonly group: string;
   readonly epoch: number;
-  /** Of a receipt: the batch that has the report's last change. Of a restart, a proof and their answers: a log index. */
+  /** Its meaning depends on the kind. Of a proof and its answer: a log index. */
   readonly sequence: number;
   /** Packed flow operations, or the fields of a beacon. */
   readonly operations: Uint8Array;
@@ -40,7 +34,7 @@ export interface PeerMessage {
   readonly isInSync: boolean;
 }
 
-/** An early copy is a command, whose first byte is that of a msgpack array. */
+/** It tells these messages from those of the data path. */
 const firstByte = 1;
 const packr = new Packr({ useRecords: false });
 
