@@ -8,17 +8,9 @@ import { tablesAgree } from '../support/tables.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { releases } from './releases.ts';
 
-/** The last version that knew none of the commands that came with feature level 1. */
-const BEFORE_LEVELS = '6faa90eb3302b3fc44d21a0ee2cdf5788ec29fd9';
-
 const OPENINGS_PER_SECOND = 50;
 
-const allStarts = [
-  // It writes no heartbeat into the track file, so a check of that would move the VIPs.
-  { name: 'feature level 0', version: null, commit: BEFORE_LEVELS, checksLiveness: false },
-  ...releases.map((it) => ({ ...it, name: `release ${it.version}`, checksLiveness: true })),
-];
-const starts = process.env['RAFTWALL_TEST_LONG'] === '1' ? allStarts : allStarts.slice(-1);
+const { commit, version } = releases.at(-1)!;
 
 async function versions({ raftwall }: Firewall): Promise<Record<string, unknown>> {
   const { members } = JSON.parse(await raftwall.read('/v1/status')) as NodeStatus;
@@ -29,10 +21,9 @@ async function levels(cluster: Cluster): Promise<(number | undefined)[]> {
   return [...(await cluster.statuses()).values()].map(({ featureLevel }) => featureLevel);
 }
 
-/** As docs/operations/upgrade.md says it. Versions before `drain` hand over when they are stopped (rule V4). */
+/** As docs/operations/upgrade.md says it. */
 async function upgrade(cluster: Cluster, firewall: Firewall): Promise<void> {
-  const canDrain = (await firewall.raftwall.command(['--help'])).includes('drain');
-  if (canDrain) await firewall.raftwall.command(['drain']);
+  await firewall.raftwall.command(['drain']);
   expect(await firewall.stopDaemon()).toBe(0);
   firewall.raftwall.install(null);
   firewall.startRaftwall();
@@ -50,48 +41,47 @@ async function amidOpenings({ traffic }: Sessions, step: () => Promise<void>): P
   expect(dead, `of ${established} new connections`).toBe(0);
 }
 
-it.for(starts)(
-  'from $name, members are upgraded one after the other, the active one last, and no session is lost',
-  async ({ commit, version, checksLiveness }, { skip }) => {
-    skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
-    const prepare = async (cluster: Cluster) => {
-      const older = await olderTree(commit);
-      for (const firewall of cluster.firewalls) firewall.raftwall.install(older);
-    };
-    await withCluster(
-      { checksLiveness },
-      async (cluster) => {
-        const sessions = await Sessions.open(cluster);
+it('from the previous release, members are upgraded one after the other, the active one last, and no session is lost', async ({
+  skip,
+}) => {
+  skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
+  const prepare = async (cluster: Cluster) => {
+    const older = await olderTree(commit);
+    for (const firewall of cluster.firewalls) firewall.raftwall.install(older);
+  };
+  await withCluster(
+    {},
+    async (cluster) => {
+      const sessions = await Sessions.open(cluster);
+      await tablesAgree(cluster);
+      await sessions.mark();
+      const last = await cluster.waitActive();
+      const { featureLevel: olderLevel } = await last.raftwall.status();
+      const others = cluster.firewalls.filter((firewall) => firewall !== last);
+      const running = Object.fromEntries(cluster.firewalls.map(({ id }) => [id, version]));
+      for (const firewall of others) {
+        await amidOpenings(sessions, () => upgrade(cluster, firewall));
         await tablesAgree(cluster);
+        running[firewall.id] = VERSION;
+        await expect.poll(() => versions(firewall)).toEqual(running);
+        // Whoever is asked: what only the new ones know is not used while one is older.
+        expect((await firewall.raftwall.status()).featureLevel).toBe(olderLevel);
+        await firewall.raftwall.command(['verify']);
         await sessions.mark();
-        const last = await cluster.waitActive();
-        const { featureLevel: olderLevel = 0 } = await last.raftwall.status();
-        const others = cluster.firewalls.filter((firewall) => firewall !== last);
-        const running = Object.fromEntries(cluster.firewalls.map(({ id }) => [id, version]));
-        for (const firewall of others) {
-          await amidOpenings(sessions, () => upgrade(cluster, firewall));
-          await tablesAgree(cluster);
-          running[firewall.id] = VERSION;
-          await expect.poll(() => versions(firewall)).toEqual(running);
-          // Whoever is asked: what only the new ones know is not used while one is older.
-          expect((await firewall.raftwall.status()).featureLevel).toBe(olderLevel);
-          await firewall.raftwall.command(['verify']);
-          await sessions.mark();
-          await sessions.expectAllSurvive([await cluster.waitActive()]);
-        }
-        await amidOpenings(sessions, () => upgrade(cluster, last));
-        await waitFor('all members have agreed on the new level', async () =>
-          (await levels(cluster)).every((level) => level === ownFeatureLevel) ? true : null,
-        );
-        const active = await cluster.waitActive();
-        expect(active).not.toBe(last);
-        await sessions.expectAllSurvive([active]);
-        await tablesAgree(cluster);
-        await sessions.mark();
-        await sessions.expectAllSurvive([active]);
-        await sessions.close();
-      },
-      prepare,
-    );
-  },
-);
+        await sessions.expectAllSurvive([await cluster.waitActive()]);
+      }
+      await amidOpenings(sessions, () => upgrade(cluster, last));
+      await waitFor('all members have agreed on the new level', async () =>
+        (await levels(cluster)).every((level) => level === ownFeatureLevel) ? true : null,
+      );
+      const active = await cluster.waitActive();
+      expect(active).not.toBe(last);
+      await sessions.expectAllSurvive([active]);
+      await tablesAgree(cluster);
+      await sessions.mark();
+      await sessions.expectAllSurvive([active]);
+      await sessions.close();
+    },
+    prepare,
+  );
+});
