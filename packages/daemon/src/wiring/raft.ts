@@ -93,10 +93,13 @@ export async function openRaft(
   const hasReported = (id: string): boolean => Boolean(operator.admin?.board.lastReportOf(id));
   const options = raftOptions(wiring.config());
   const autoPromote = options.autoPromote ? hasReported : false;
-  const raft = await RaftNode.open<Outcome>({ ...options, autoPromote }, {
-    ...parts,
-    committed: stamp?.applied ?? null,
-  });
+  const raft = await RaftNode.open<Outcome>(
+    { ...options, autoPromote },
+    {
+      ...parts,
+      committed: stamp?.applied ?? null,
+    },
+  );
   wiring.stops.push(() => raft.close());
   const onStopped = (error: Error): void => {
     member.fail(`this member has stopped: ${error.message}`);

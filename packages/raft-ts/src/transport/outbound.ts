@@ -174,7 +174,8 @@ export class Outbound {
     this.#isReady = true;
     this.#hasLowerLevel = hello.featureLevels.max < identity.featureLevels.max;
     // The answer has its note, so a refusal does not wait for the next check.
-    if (this.#hasLowerLevel && this.#destination.lane === 'control') this.writeFrame(FrameType.ping);
+    if (this.#hasLowerLevel && this.#destination.lane === 'control')
+      this.writeFrame(FrameType.ping);
     metrics.connectionsTotal.inc();
     refusals.clear('dialled', peer);
     if (this.#isContact) contacts.onConnected(peer);

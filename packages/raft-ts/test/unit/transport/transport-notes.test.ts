@@ -58,14 +58,17 @@ it('a peer without a note is admitted, until its first note has it refused', asy
   expect([a.received.length, b.received.length]).toEqual([1, 1]);
 });
 
-it.each([undefined, 'new'])('the refusal ends when the peer restarts with the note %s', async (note) => {
-  const [a, b] = await pairWith('old');
-  await expectRefusal(a, b);
-  const listen = b.address;
-  await b.transport.stop();
-  const upgraded = await started(new Member('b', { listen, limits }, incarnation), note);
-  await expectContact(a, upgraded.knows(a));
-});
+it.each([undefined, 'new'])(
+  'the refusal ends when the peer restarts with the note %s',
+  async (note) => {
+    const [a, b] = await pairWith('old');
+    await expectRefusal(a, b);
+    const listen = b.address;
+    await b.transport.stop();
+    const upgraded = await started(new Member('b', { listen, limits }, incarnation), note);
+    await expectContact(a, upgraded.knows(a));
+  },
+);
 
 it('the note of a peer of the same level is not judged', async () => {
   const [a, b] = await pairWith('old', newer);
