@@ -31,8 +31,7 @@ export interface TimelineEvent {
 
 export interface TimelineMember {
   readonly id: string;
-  /** `unsupported`: it runs a release before 0.5.0, which stores no events. */
-  readonly state: 'answered' | 'unreachable' | 'unsupported';
+  readonly state: 'answered' | 'unreachable';
   /** How far its clock is ahead of the asked member's; null unless it has answered. */
   readonly clockOffsetMs: number | null;
 }

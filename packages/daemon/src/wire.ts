@@ -1,6 +1,6 @@
 import { NodeRegistry } from '@raftwall/admin-api';
 import { freeBind } from '@raftwall/netlink/internal';
-import { type LocalDisk, PeerDocuments, ReplicatedStateMachine } from '@raftwall/replicator';
+import { type LocalDisk, ReplicatedStateMachine } from '@raftwall/replicator';
 import { SegmentLogStore, SystemClock, type TcpTransport } from 'raft-ts';
 import type { DaemonConfig } from './config/options.ts';
 import { ConfigDrift } from './health/config/config-drift.ts';
@@ -150,14 +150,7 @@ class WiredNode implements RunningNode {
     );
     host?.vrrp.follow(consensus);
     wiring.stops.push(async () => member.stop());
-    const documents = new PeerDocuments(this.#config.node.id, { consensus, clock: wiring.clock });
-    const shared = new SharedState({
-      member,
-      host,
-      documents,
-      running: this.#running,
-      logger: wiring.logger,
-    });
+    const shared = new SharedState({ member, host, running: this.#running, logger: wiring.logger });
     this.#shared = shared;
     wiring.stops.push(() => Promise.all([this.#running.stop(), shared.sets.stop()]));
     await member.start(consensus, isKeptDrained(this.#config));
@@ -168,7 +161,7 @@ class WiredNode implements RunningNode {
     });
     wiring.stops.push(() => checkpointer.stop());
     await shared.awaitRestore();
-    await operator.serve({ tcp, documents, shared, running: this.#running, master });
+    await operator.serve({ tcp, shared, running: this.#running, master });
     wiring.stops.push(async () => wiring.certificates.stop());
     await wiring.certificates.start();
     this.#leave = () => member.leave();

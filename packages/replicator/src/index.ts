@@ -1,3 +1,5 @@
+export type { PeerCalls } from './calls/peer-calls.ts';
+export { formats, type Topic } from './calls/topic.ts';
 export { bucketOf, bucketSeed } from './cluster/steering/buckets.ts';
 export { FrameKind, frameFields, steeringEtherType } from './cluster/steering/frames.ts';
 export * from './cluster/steering/port.ts';
@@ -24,7 +26,6 @@ export { Admin, type AdminOptions } from './operator/admin/admin.ts';
 export type { FlowProbe, MoveState, TrafficWatch } from './operator/admin/drill.ts';
 export { explainLimits } from './operator/admin/explainer.ts';
 export { HealthWatch } from './operator/admin/health-watch.ts';
-export { PeerDocuments } from './operator/admin/peer-documents.ts';
 export { SharedLog } from './operator/admin/shared-log.ts';
 export type { Comparison } from './operator/admin/status-board.ts';
 export { TokenLog } from './operator/admin/token-log.ts';

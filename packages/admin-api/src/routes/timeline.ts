@@ -49,8 +49,8 @@ const MemberSchema = Type.Object({
   id: Type.String(),
   state: Type.Unsafe<TimelineMember['state']>(
     Type.String({
-      enum: ['answered', 'unreachable', 'unsupported'],
-      description: 'unsupported: it runs a release before 0.5.0, which stores no events.',
+      enum: ['answered', 'unreachable'],
+      description: 'The events of an unreachable member are missing.',
     }),
   ),
   clockOffsetMs: Type.Union([Type.Number(), Type.Null()], {

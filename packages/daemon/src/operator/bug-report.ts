@@ -2,7 +2,7 @@ import { networkInterfaces, release, totalmem, uptime } from 'node:os';
 import { type MemberReport, withoutSecrets } from '@raftwall/admin-api';
 import { KeepalivedProcess } from '@raftwall/keepalived';
 import { readKeepalivedSource, redactedText } from '@raftwall/keepalived/conf';
-import type { Admin, PeerDocuments } from '@raftwall/replicator';
+import { type Admin, formats, type PeerCalls, type Topic } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { withoutOwnTables } from '../config/table-names.ts';
 import { writtenConfig } from '../config/written-config.ts';
@@ -12,7 +12,7 @@ import { recentLog } from '../runtime/logger.ts';
 
 export interface BugReportDependencies {
   readonly node: Admin;
-  readonly documents: PeerDocuments;
+  readonly calls: PeerCalls;
   readonly config: () => DaemonConfig;
   readonly metrics: () => Promise<string>;
   readonly settings: () => unknown;
@@ -21,7 +21,13 @@ export interface BugReportDependencies {
   readonly rules: () => RulesetTexts | null;
 }
 
-const prefix = 'bugreport ';
+/** The content of the file with this name. */
+export const reportFile: Topic<string, string> = {
+  name: 'bugreport',
+  request: formats.text,
+  answer: formats.text,
+};
+
 const fileBytesMax = 1024 * 1024;
 const answerMs = 3_000;
 
@@ -31,7 +37,7 @@ export class BugReport {
   readonly #files: ReadonlyMap<string, () => unknown>;
 
   constructor(dependencies: BugReportDependencies) {
-    const { node, documents, config, metrics, settings, rules } = dependencies;
+    const { node, calls, config, metrics, settings, rules } = dependencies;
     this.#dependencies = dependencies;
     this.#files = new Map<string, () => unknown>([
       ['status.json', () => node.status()],
@@ -46,21 +52,18 @@ export class BugReport {
       ['ruleset.txt', () => rulesText(rules())],
       ['keepalived.conf', keepalivedText],
     ]);
-    documents.serve((name) =>
-      name.startsWith(prefix) ? this.#read(name.slice(prefix.length)) : undefined,
-    );
+    calls.serve(reportFile, (name) => this.#read(name));
   }
 
   collect(): Promise<readonly MemberReport[]> {
-    const { node, documents } = this.#dependencies;
+    const { node, calls } = this.#dependencies;
     const status = node.status();
     return Promise.all(
       [...new Set([status.node, ...status.members.map(({ id }) => id)])].map(async (id) => {
         const files: Record<string, string> = {};
         for (const name of this.#files.keys()) {
-          const text = await documents.fetch(id, prefix + name, answerMs);
-          if (text === null)
-            return { id, files, error: 'it is unreachable, or runs a release before 0.3.0' };
+          const text = await calls.ask(id, reportFile, name, { timeoutMs: answerMs });
+          if (text === null) return { id, files, error: 'it is unreachable' };
           files[name] = text;
         }
         return { id, files, error: null };

@@ -2,13 +2,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { TrialMember } from '@raftwall/admin-api';
-import type { NodeStatus, PeerDocuments } from '@raftwall/replicator';
+import { formats, type NodeStatus, type PeerCalls, type Topic } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { abortMarkerName, originalsName } from '../config/state-names.ts';
 import { readSettings } from '../setup/cluster-settings.ts';
 
 export interface TrialDependencies {
-  readonly documents: PeerDocuments;
+  readonly calls: PeerCalls;
   readonly config: () => DaemonConfig;
   readonly configFile: string | undefined;
   readonly shutDown: () => void;
@@ -20,7 +20,12 @@ interface Usage {
   readonly writtenBytes: number;
 }
 
-const documentName = 'trial';
+export const trialCost: Topic<void, TrialMember> = {
+  name: 'trial',
+  request: formats.none,
+  answer: formats.json(),
+};
+
 const answerMs = 3_000;
 /** A start compiles code and allocates the log. That is left out of the cost as soon as there is as much time after it. */
 const warmUpMs = 30_000;
@@ -33,18 +38,17 @@ export class Trial {
 
   constructor(dependencies: TrialDependencies) {
     this.#dependencies = dependencies;
-    dependencies.documents.serve((name) =>
-      name === documentName ? this.#own().then((it) => JSON.stringify(it)) : undefined,
-    );
+    dependencies.calls.serve(trialCost, () => this.#own());
   }
 
   /** Of the firewalls that answer. */
   async collect({ members }: NodeStatus): Promise<readonly TrialMember[]> {
     const firewalls = members.filter(({ witness, reachable }) => reachable && !witness);
-    const texts = await Promise.all(
-      firewalls.map(({ id }) => this.#dependencies.documents.fetch(id, documentName, answerMs)),
+    const { calls } = this.#dependencies;
+    const answers = await Promise.all(
+      firewalls.map(({ id }) => calls.ask(id, trialCost, undefined, { timeoutMs: answerMs })),
     );
-    return texts.flatMap((text) => (text === null ? [] : (JSON.parse(text) as TrialMember)));
+    return answers.filter((it) => it !== null);
   }
 
   /** A MASTER that has gone back to conntrackd keeps sending its flows until no firewall depends on them. */

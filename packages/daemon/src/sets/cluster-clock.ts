@@ -1,6 +1,12 @@
-import type { PeerDocuments } from '@raftwall/replicator';
+import { formats, type PeerCalls, type Topic } from '@raftwall/replicator';
 
-const documentName = 'set-clock';
+/** A member's `nowMs`. */
+export const setClock: Topic<void, number | 'unset'> = {
+  name: 'set-clock',
+  request: formats.none,
+  answer: { encode: String, decode: (text) => (text === 'unset' ? text : Number(text)) },
+};
+
 const intervalMs = 10_000;
 /** A correction makes the node check the expiry of every element. */
 const stepMsMin = 150;
@@ -22,12 +28,12 @@ export function offsetByWallClock(last: BatchTimes): number {
 export class ClusterClock {
   /** From `performance.now()`; null until it is set. */
   offsetMs: number | null = null;
-  readonly #documents: Pick<PeerDocuments, 'fetch' | 'serve'>;
+  readonly #calls: PeerCalls;
   #dueMs = 0;
 
-  constructor(documents: Pick<PeerDocuments, 'fetch' | 'serve'>) {
-    this.#documents = documents;
-    documents.serve((name) => (name === documentName ? String(this.nowMs ?? 'unset') : undefined));
+  constructor(calls: PeerCalls) {
+    this.#calls = calls;
+    calls.serve(setClock, () => this.nowMs ?? 'unset');
   }
 
   get nowMs(): number | null {
@@ -40,8 +46,8 @@ export class ClusterClock {
     if (performance.now() < this.#dueMs && !isBehind) return false;
     const answers = await Promise.all(
       peers.map(async (id) => {
-        const text = await this.#documents.fetch(id, documentName);
-        return text === null ? null : Number(text) - performance.now();
+        const nowMs = await this.#calls.ask(id, setClock, undefined);
+        return typeof nowMs === 'number' ? nowMs - performance.now() : nowMs;
       }),
     );
     const offsets = [this.offsetMs, ...answers].filter((it): it is number => Number.isFinite(it));

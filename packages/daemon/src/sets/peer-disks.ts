@@ -1,4 +1,4 @@
-import type { PeerDocuments } from '@raftwall/replicator';
+import { formats, type PeerCalls, type Topic } from '@raftwall/replicator';
 import { type PackedSets, SetTable } from '@raftwall/replicator/sets';
 
 /** The sets as of a committed log index. */
@@ -18,10 +18,19 @@ interface Summary {
   readonly hasUncommitted: boolean;
 }
 
-type Documents = Pick<PeerDocuments, 'fetch' | 'serve'>;
+export const diskSummary: Topic<void, Summary> = {
+  name: 'set-disk',
+  request: formats.none,
+  answer: formats.json(),
+};
 
-const summaryName = 'set-disk';
-const pagePattern = /^set-table (\d+) (\d+)$/;
+/** A part of the encoded table. The last one ends with a newline. */
+export const tablePage: Topic<[index: number, page: number], string> = {
+  name: 'set-table',
+  request: formats.words(formats.number),
+  answer: formats.text,
+};
+
 const pageLength = 512 * 1024;
 const pagesMax = 128;
 const pageTimeoutMs = 3_000;
@@ -29,19 +38,20 @@ const textKeptMs = 10_000;
 /** Enough for an election and the commits. */
 const commitWaitMs = 8_000;
 
-/** Finds newer sets on the disks of the members that a starting node can reach. It needs no quorum. Releases up to 0.4.0 offer none. */
+/** Finds newer sets on the disks of the members that a starting node can reach. It needs no quorum. */
 export class PeerDisks {
-  readonly #documents: Documents;
+  readonly #calls: PeerCalls;
   readonly #own: OwnDisk;
   #summaries: readonly (Summary & { readonly id: string })[] = [];
   #hadQuorum = false;
   #awaitedUntilMs: number | null = null;
   #served: { readonly index: number; readonly text: string } | null = null;
 
-  constructor(documents: Documents, own: OwnDisk) {
-    this.#documents = documents;
+  constructor(calls: PeerCalls, own: OwnDisk) {
+    this.#calls = calls;
     this.#own = own;
-    documents.serve((name) => (name === summaryName ? this.#summary() : this.#page(name)));
+    calls.serve(diskSummary, () => this.#summary());
+    calls.serve(tablePage, ([index, page]) => this.#page(index, page));
   }
 
   /** A member has saved changes that the log may lack, and may commit them in a moment. */
@@ -52,8 +62,8 @@ export class PeerDisks {
   async ask(peers: readonly string[], hasQuorum: boolean): Promise<void> {
     const answers = await Promise.all(
       peers.map(async (id) => {
-        const summary = parsed(await this.#documents.fetch(id, summaryName), JSON.parse);
-        return summary === null ? [] : [{ ...(summary as Summary), id }];
+        const summary = await this.#calls.ask(id, diskSummary, undefined);
+        return summary === null ? [] : [{ ...summary, id }];
       }),
     );
     this.#summaries = answers.flat().sort((a, b) => b.index - a.index);
@@ -71,32 +81,35 @@ export class PeerDisks {
     const { id, index } = newest;
     let text = '';
     for (let page = 0; page < pagesMax && !text.endsWith('\n'); page += 1) {
-      const part = await this.#documents.fetch(id, `set-table ${index} ${page}`, pageTimeoutMs);
+      const part = await this.#calls.ask(id, tablePage, [index, page], {
+        timeoutMs: pageTimeoutMs,
+      });
       if (part === null) return null;
       text += part;
     }
-    const table = parsed(text, decodeTable);
-    return table && { table, index };
+    try {
+      return { table: decodeTable(text), index };
+    } catch {
+      return null;
+    }
   }
 
-  #summary(): string {
+  #summary(): Summary {
     const { table, index } = this.#own.applied();
     const hasUncommitted = this.#own.hasUncommitted();
-    return JSON.stringify({ index, version: versionOf(table), hasUncommitted } satisfies Summary);
+    return { index, version: versionOf(table), hasUncommitted };
   }
 
-  #page(name: string): string | undefined {
-    const match = pagePattern.exec(name);
-    if (match === null) return undefined;
-    if (this.#served?.index !== Number(match[1])) {
+  #page(wantedIndex: number, page: number): string | undefined {
+    if (this.#served?.index !== wantedIndex) {
       const { table, index } = this.#own.applied();
-      if (index !== Number(match[1])) return undefined;
+      if (index !== wantedIndex) return undefined;
       this.#served = { index, text: encodeTable(table) };
       setTimeout(() => {
         this.#served = null;
       }, textKeptMs).unref();
     }
-    const start = Number(match[2]) * pageLength;
+    const start = page * pageLength;
     return this.#served.text.slice(start, start + pageLength);
   }
 }
@@ -123,13 +136,4 @@ function decodeTable(text: string): SetTable {
     ([id, forgottenIndex, rows]) => [id, forgottenIndex, Buffer.from(rows, 'base64')] as const,
   );
   return new SetTable([times, writers, sets]);
-}
-
-/** A malformed answer counts as none. */
-function parsed<Value>(text: string | null, parse: (text: string) => Value): Value | null {
-  try {
-    return text === null ? null : parse(text);
-  } catch {
-    return null;
-  }
 }

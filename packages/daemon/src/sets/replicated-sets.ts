@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type {
-  PeerDocuments,
   Problem,
   Replicator,
   SetStatus,
@@ -23,7 +22,6 @@ import { SetThread } from './set-thread.ts';
 export interface ReplicatedSetsDependencies {
   readonly member: Replicator | Witness;
   readonly log: SharedLog;
-  readonly documents: PeerDocuments;
   readonly logger: Logger;
 }
 
@@ -65,9 +63,9 @@ export class ReplicatedSets {
   constructor(options: SetThreadOptions, dependencies: ReplicatedSetsDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
-    this.#clock = new ClusterClock(dependencies.documents);
+    this.#clock = new ClusterClock(dependencies.member.parts.calls);
     this.#hadUncommitted = existsSync(options.changesFile);
-    this.#disks = new PeerDisks(dependencies.documents, {
+    this.#disks = new PeerDisks(dependencies.member.parts.calls, {
       applied: () => this.#applied,
       hasUncommitted: () => existsSync(options.changesFile),
     });

@@ -4,7 +4,6 @@ import { kernelIncarnation } from '@raftwall/netlink';
 import {
   type AdminPort,
   type NodeStatus,
-  type PeerDocuments,
   type Problem,
   problem,
   Replicator,
@@ -27,7 +26,6 @@ export interface SharedStateDependencies {
   readonly member: Replicator | Witness;
   readonly host: Host | null;
   readonly running: RunningConfig;
-  readonly documents: PeerDocuments;
   readonly logger: Logger;
 }
 
@@ -42,7 +40,7 @@ export class SharedState {
   readonly #host: HostSettings | null;
 
   constructor(dependencies: SharedStateDependencies) {
-    const { member, host, running, documents, logger } = dependencies;
+    const { member, host, running, logger } = dependencies;
     const { id, dataDir } = running.current.node;
     this.#dependencies = dependencies;
     this.#log = new SharedLog(member);
@@ -55,7 +53,7 @@ export class SharedState {
         positionsFile: join(dataDir, setPositionsName),
         changesFile: join(dataDir, setChangesName),
       },
-      { member, documents, logger, log: this.#log },
+      { member, logger, log: this.#log },
     );
     this.sets.watch(setsOf(running.current));
   }

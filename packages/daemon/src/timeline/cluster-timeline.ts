@@ -1,13 +1,13 @@
 import type { Timeline, TimelineMember, TimelineQuery } from '@raftwall/admin-api';
 import { durationText } from '@raftwall/admin-api/client';
-import type { PeerDocuments } from '@raftwall/replicator';
+import { formats, type PeerCalls, type Topic } from '@raftwall/replicator';
 import type { EventStore } from './event-store.ts';
 import { mergeEvents, noticeMs } from './merge.ts';
 import { endMsOf, isStoredEvent, isTime, type StoredEvent } from './stored-event.ts';
 
 interface ClusterTimelineDependencies {
   readonly store: Pick<EventStore, 'node' | 'recent' | 'warnings'>;
-  readonly documents: Pick<PeerDocuments, 'serve' | 'request'>;
+  readonly calls: PeerCalls;
   readonly members: () => readonly string[];
   readonly wallClockMs: () => number;
 }
@@ -21,6 +21,20 @@ interface Page {
 }
 
 type Answer = Page & Pick<TimelineMember, 'id' | 'state'> & { readonly clockOffsetMs: number };
+
+/** A member's wall clock. */
+export const timelineClock: Topic<void, number> = {
+  name: 'timeline-clock',
+  request: formats.none,
+  answer: formats.number,
+};
+
+/** The times are by the clock of the asked member. */
+export const timelinePage: Topic<[sinceMs: number, untilMs: number, limit: number], Page> = {
+  name: 'timeline',
+  request: formats.words(formats.number),
+  answer: { encode: JSON.stringify, decode: decodePage },
+};
 
 const answerMs = 1_500;
 /** A page shares the member link with the flows. */
@@ -37,12 +51,10 @@ export class ClusterTimeline {
 
   constructor(dependencies: ClusterTimelineDependencies) {
     this.#dependencies = dependencies;
-    dependencies.documents.serve((name) => {
-      if (name === 'timeline-clock') return String(dependencies.wallClockMs());
-      if (!name.startsWith('timeline ')) return undefined;
-      const [, sinceMs = 0, untilMs = 0, limit = 0] = name.split(' ').map(Number);
-      return JSON.stringify(this.#page({ sinceMs, untilMs, limit }));
-    });
+    dependencies.calls.serve(timelineClock, () => dependencies.wallClockMs());
+    dependencies.calls.serve(timelinePage, ([sinceMs, untilMs, limit]) =>
+      this.#page({ sinceMs, untilMs, limit }),
+    );
   }
 
   async read(query: Required<TimelineQuery>): Promise<Timeline> {
@@ -91,16 +103,16 @@ export class ClusterTimeline {
   }
 
   async #ask(id: string, query: Required<TimelineQuery>): Promise<Answer> {
-    const { store, documents, wallClockMs } = this.#dependencies;
+    const { store, calls, wallClockMs } = this.#dependencies;
     const none = { id, clockOffsetMs: 0, events: [], cutAtMs: null, warnings: [] };
     if (id === store.node) return { ...none, state: 'answered', ...this.#page(query) };
     const askedAtMs = wallClockMs();
-    const clock = await documents.request(id, 'timeline-clock', answerMs);
-    if (clock === '') return { ...none, state: 'unsupported' };
-    if (clock === null || !isTime(Number(clock))) return { ...none, state: 'unreachable' };
-    const clockOffsetMs = offsetOf(Number(clock), askedAtMs, wallClockMs());
-    const name = `timeline ${query.sinceMs + clockOffsetMs} ${query.untilMs + clockOffsetMs} ${query.limit}`;
-    const page = pageOf(await documents.request(id, name, answerMs));
+    const options = { timeoutMs: answerMs };
+    const clockMs = await calls.ask(id, timelineClock, undefined, options);
+    if (!isTime(clockMs)) return { ...none, state: 'unreachable' };
+    const clockOffsetMs = offsetOf(clockMs, askedAtMs, wallClockMs());
+    const [sinceMs, untilMs] = [query.sinceMs + clockOffsetMs, query.untilMs + clockOffsetMs];
+    const page = await calls.ask(id, timelinePage, [sinceMs, untilMs, query.limit], options);
     if (page === null) return { ...none, state: 'unreachable' };
     return { id, state: 'answered', clockOffsetMs, ...page };
   }
@@ -112,17 +124,13 @@ function offsetOf(readMs: number, askedAtMs: number, answeredAtMs: number): numb
   return Math.round((readMs - nearestMs) / offsetStepMs) * offsetStepMs || 0;
 }
 
-function pageOf(text: string | null): Page | null {
-  try {
-    const { events, cutAtMs, warnings } = JSON.parse(text ?? '') as Page;
-    return {
-      events: events.filter(isStoredEvent),
-      cutAtMs: isTime(cutAtMs) ? cutAtMs : null,
-      warnings: warnings.map(String),
-    };
-  } catch {
-    return null;
-  }
+function decodePage(text: string): Page {
+  const { events, cutAtMs, warnings } = JSON.parse(text) as Page;
+  return {
+    events: events.filter(isStoredEvent),
+    cutAtMs: isTime(cutAtMs) ? cutAtMs : null,
+    warnings: warnings.map(String),
+  };
 }
 
 function warningsOf(
@@ -130,8 +138,6 @@ function warningsOf(
   node: string,
 ): readonly string[] {
   if (state === 'unreachable') return [`${id} did not answer, so its own events are missing.`];
-  if (state === 'unsupported')
-    return [`${id} runs a release before 0.5.0, which stores no events.`];
   if (Math.abs(clockOffsetMs) < warnedOffsetMs) return warnings;
   const offset = `${durationText(Math.abs(clockOffsetMs))} ${clockOffsetMs > 0 ? 'ahead of' : 'behind'}`;
   return [

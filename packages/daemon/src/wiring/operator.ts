@@ -5,7 +5,6 @@ import {
   type FlowProbe,
   HealthWatch,
   type MasterStore,
-  type PeerDocuments,
   TokenLog,
 } from '@raftwall/replicator';
 import type { TcpTransport } from 'raft-ts';
@@ -35,7 +34,6 @@ import type { Member, Wiring } from './wiring.ts';
 
 interface ClusterParts {
   readonly tcp: TcpTransport;
-  readonly documents: PeerDocuments;
   readonly shared: SharedState;
   readonly running: RunningConfig;
   readonly master: MasterStore;
@@ -69,8 +67,9 @@ export class OperatorParts {
 
   async serve(cluster: ClusterParts): Promise<void> {
     const { certificates, config, logger, metrics, stops } = this.#wiring;
-    const { documents, shared } = cluster;
+    const { shared } = cluster;
     const member = this.#member;
+    const { calls } = member.parts;
     const share = new LoopShare();
     const node = this.#makeAdmin(cluster, share);
     const settings = shared.serveChanges(node);
@@ -89,13 +88,13 @@ export class OperatorParts {
     const members = (): string[] => member.parts.consensus.status().members.map(({ id }) => id);
     const timeline = new ClusterTimeline({
       store,
-      documents,
+      calls,
       members,
       wallClockMs: () => Date.now(),
     });
     const bugReport = new BugReport({
       node,
-      documents,
+      calls,
       config,
       metrics: () => registry.metrics(),
       settings: () => settings.history(),
@@ -104,7 +103,7 @@ export class OperatorParts {
     });
     // As from a service manager: one way to leave.
     const shutDown = (): void => void process.kill(process.pid, 'SIGTERM');
-    const trial = new Trial({ documents, config, configFile: this.#wiring.configFile, shutDown });
+    const trial = new Trial({ calls, config, configFile: this.#wiring.configFile, shutDown });
     this.#trial = trial;
     const api: AdminApi = new AdminApi(adminApiOptions(config(), dashboardFiles), {
       node,
@@ -140,7 +139,7 @@ export class OperatorParts {
     });
   }
 
-  #makeAdmin({ tcp, documents, shared, running, master }: ClusterParts, share: LoopShare): Admin {
+  #makeAdmin({ tcp, shared, running, master }: ClusterParts, share: LoopShare): Admin {
     const { certificates, config, joinGate, logger, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
     const probe: FlowProbe = {
@@ -159,7 +158,6 @@ export class OperatorParts {
     );
     const comparison = new MemberComparison({
       revision: () => running.settings.revision,
-      documents,
       member,
       host: this.#host && joinGate.withVips(this.#host),
       config,
@@ -167,11 +165,10 @@ export class OperatorParts {
     this.comparison = comparison;
     stops.push(() => comparison.stop());
     const kernel = this.#host?.kernel;
-    const judge = kernel && new TrafficJudge({ config, documents, kernel, logger, member });
+    const judge = kernel && new TrafficJudge({ config, kernel, logger, member });
     stops.push(async () => judge?.stop());
     const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
       comparison,
-      documents,
       followsCrash: timeline.runs.followsCrash,
       sharedState: () => ({ ...shared.status, ...joinGate.status }),
       verifySets: (members) => shared.sets.verify(members),

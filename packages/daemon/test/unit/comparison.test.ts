@@ -176,9 +176,9 @@ describe('values', () => {
 it('a profile is fetched once for each digest, and never from a member that announces none', async () => {
   const asked: string[] = [];
   const peers = new PeerProfiles({
-    fetch: async (id) => {
+    ask: async (id) => {
       asked.push(id);
-      return JSON.stringify({ profile: emptyProfile, digest: 'a', wallClockMs: 0 });
+      return { profile: emptyProfile, digest: 'a', wallClockMs: 0 };
     },
   });
   for (const digest of ['a', 'a', 'b'])

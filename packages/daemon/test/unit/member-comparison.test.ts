@@ -15,22 +15,16 @@ afterEach(() => vi.useRealTimers());
 /** A witness compares these firewalls. One that is null sends no profile. @returns the way to compare again */
 async function witnessOf(peers: Record<string, Partial<Profile> | null>) {
   vi.useFakeTimers({ toFake: ['performance', 'Date'] });
-  let own = (_name: string) => '';
-  const fetch = async (id: string, name: string) => {
+  const handlers = new Map();
+  const ask = async (id: string, { name, answer }) => {
     if (name !== 'profile' || peers[id] === null) return null;
-    const profile = { ...emptyProfile, ...JSON.parse(own(name)).profile, ...peers[id] };
-    return JSON.stringify({ profile, digest: id, wallClockMs: Date.now() });
+    const profile = { ...emptyProfile, ...handlers.get(name)()?.profile, ...peers[id] };
+    return answer.decode(answer.encode({ profile, digest: id, wallClockMs: Date.now() }));
   };
   const comparison = new MemberComparison({
     member: {
-      parts: {},
+      parts: { calls: { ask, serve: ({ name }, handler) => handlers.set(name, handler) } },
       dependencies: { state: { members: () => [], steering: { members: [] } } },
-    },
-    documents: {
-      fetch,
-      serve: (serve) => {
-        own = serve;
-      },
     },
     host: null,
     revision: () => 0,

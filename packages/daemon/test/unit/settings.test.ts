@@ -100,11 +100,11 @@ it('a new VIP goes to the group whose prefixes have it', () => {
 
 it("the sets' clock follows a running member, and the wall clock only if there is none", async () => {
   const secondsWith = async (answer) => {
-    const clock = new ClusterClock({ serve: () => {}, fetch: async () => answer });
+    const clock = new ClusterClock({ serve: () => {}, ask: async () => answer });
     await clock.synchronize(['fw2'], { atMs: 5_000, wallMs: Date.now() - 3_600_000 });
     return clock.nowMs && Math.round(clock.nowMs / 1000);
   };
-  expect(await Promise.all(['9000', 'unset', null].map(secondsWith))).toEqual([9, 3605, null]);
+  expect(await Promise.all([9_000, 'unset', null].map(secondsWith))).toEqual([9, 3605, null]);
 });
 
 it('a set of another type is named, and keeps a standby from becoming ready while it has elements', () => {

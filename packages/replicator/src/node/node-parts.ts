@@ -1,4 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
+import { PeerCalls } from '../calls/peer-calls.ts';
 import { Announcer } from '../cluster/announcer.ts';
 import { Departure } from '../cluster/departure.ts';
 import { FeatureAgreement } from '../cluster/feature-agreement.ts';
@@ -35,6 +36,7 @@ export interface NodeParts {
   readonly verification: Verification;
   readonly survey: Survey;
   readonly questions: Questions;
+  readonly calls: PeerCalls;
   readonly announcer: Announcer;
   readonly rollCall: RollCall;
   readonly leaderDuties: LeaderDuties;
@@ -64,6 +66,7 @@ export function makeNodeParts(
   const self = { node, kernelIncarnation: setup?.options.kernelIncarnation ?? '' };
   const policy = policyOf(setup?.options.vrrpMode ?? null);
   const questions = new Questions({ ...checks, node }, context);
+  const calls = new PeerCalls(node, context);
   const rollCall = new RollCall({ ...self, answerMs: activity.rollCallMs }, context);
   const announcer: Announcer = new Announcer(self, context, () => ({
     ...(firewall?.ownAddresses.current ?? { addresses: [], interfaces: [], floating: [] }),
@@ -83,7 +86,7 @@ export function makeNodeParts(
   };
   const hurry = (): void => firewall?.context.kernel.hurry();
   return {
-    ...{ consensus, firewall, questions, rollCall, announcer, preparation },
+    ...{ consensus, firewall, questions, calls, rollCall, announcer, preparation },
     flows: firewall && new FirewallFlows(firewall),
     featureAgreement: new FeatureAgreement({ node }, context),
     joinProgress: new JoinProgress(context),

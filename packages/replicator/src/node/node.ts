@@ -100,6 +100,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   /** Joins the log, and on a firewall the kernel and VRRP. */
   async start(consensus: Consensus, isDrained = false): Promise<void> {
     this.#consensus.attach(consensus);
+    this.parts.calls.start();
     if (isDrained) this.parts.departure.startDrained();
     this.parts.promotionTimes.start();
     await this.parts.firewall?.start();

@@ -47,6 +47,8 @@ export class FakeCluster {
   readonly clock = new ManualClock();
   readonly log: Entry[] = [];
   readonly nodes: FakeNode[] = [];
+  /** By member: how long the messages of calls to it wait. An infinite time loses them. */
+  readonly callDelaysMs = new Map<string, number>();
   leader: string;
   term = 1;
   /** Proposals for which this returns true are rejected and leave no trace. */
@@ -184,6 +186,7 @@ export class FakeNode implements Consensus {
     this.#vrrpListeners = [];
     this.#changeListeners = [];
     this.#addressListeners = [];
+    this.#directListeners = [];
     const member = this.isWitness ? this.#makeWitness() : this.#makeReplicator(overrides);
     const index = this.machine?.appliedIndex ?? 0;
     this.machine = new ReplicatedStateMachine(
@@ -343,21 +346,26 @@ export class FakeNode implements Consensus {
     return this.outcomes.get(index)!;
   }
 
-  #onDirect: (data: Uint8Array) => void = () => {};
+  #directListeners: ((data: Uint8Array) => void)[] = [];
 
   sendDirect(to: string, data: Uint8Array): boolean {
+    const { clock, callDelaysMs, takesDirect } = this.#cluster;
     const peer = this.#cluster.node(to);
-    const { beacon, proofRequest, proofAnswer } = PeerMessageKind;
-    const isTaken =
-      this.#cluster.takesDirect ||
-      [beacon, proofRequest, proofAnswer].includes(decodePeerMessage(data)?.kind);
+    const { beacon, proofRequest, proofAnswer, callRequest, callAnswer } = PeerMessageKind;
+    const kind = decodePeerMessage(data)?.kind;
+    const isCall = kind === callRequest || kind === callAnswer;
+    const isTaken = takesDirect || isCall || [beacon, proofRequest, proofAnswer].includes(kind);
     if (!isTaken || !this.connected || !peer?.connected) return false;
-    queueMicrotask(() => peer.#running && peer.#onDirect(data));
+    const deliver = (): void => {
+      if (peer.#running) for (const listener of peer.#directListeners) listener(data);
+    };
+    if (isCall) clock.setTimer(callDelaysMs.get(to) ?? 0, deliver);
+    else queueMicrotask(deliver);
     return true;
   }
 
   onDirect(listener: (data: Uint8Array) => void): void {
-    this.#onDirect = listener;
+    this.#directListeners.push(listener);
   }
 
   isGuest = false;

@@ -17,16 +17,12 @@ async function list(admin: Admin, query: FlowQuery = {}): Promise<FlowView[]> {
 }
 
 describe('a listing', () => {
-  it.each([
-    { id: 'fw1', older: [], withinMs: 50 },
-    { id: 'fw2', older: [], withinMs: 50 },
-    { id: 'fw2', older: ['fw1'], withinMs: 1_050 },
-  ])('has a flow that has just opened: %j', async ({ id, older, withinMs }) => {
+  it.each(['fw1', 'fw2'])('on %s has a flow that has just opened', async (id) => {
     const { cluster, clock, fw1 } = await site();
     fw1.kernel.born(flowOf());
     const startMs = clock.nowMs();
-    expect(await new Admins(cluster, older).ask(id, list)).toHaveLength(2);
-    expect(clock.nowMs() - startMs).toBeLessThan(withinMs);
+    expect(await new Admins(cluster).ask(id, list)).toHaveLength(2);
+    expect(clock.nowMs() - startMs).toBeLessThan(50);
   });
 
   it('writes nothing to the log, and does not end the delay of a young flow', async () => {

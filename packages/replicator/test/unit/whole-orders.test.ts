@@ -14,12 +14,11 @@ const modeDelayed = {
   replication: { ...replicationDefaults, default: 'delayed', afterMs: 3_000 },
 };
 
-async function orderSite(overrides = {}, older: string[] = []) {
+async function orderSite(overrides = {}) {
   const parts = await site(overrides);
-  const admins = new Admins(parts.cluster, older);
+  const admins = new Admins(parts.cluster);
   return {
     ...parts,
-    admins,
     order: (id = 'fw1', order = {}) => admins.ask(id, (it) => it.orderFlows({ query, ...order })),
     holders: (wanted = flow) =>
       parts.cluster.nodes.filter((it) => it.kernel.has(wanted)).map(({ id }) => id),
@@ -96,8 +95,8 @@ describe('a delete', () => {
   });
 
   it('keeps the copies of a connection that opens while the standbys confirm', async () => {
-    const { clock, admins, fw1, order, holders } = await orderSite();
-    admins.delaysMs.set('fw2', 50);
+    const { clock, cluster, fw1, order, holders } = await orderSite();
+    cluster.callDelaysMs.set('fw2', 50);
     clock.setTimer(60, () => fw1.kernel.born(flow));
     await order();
     expect(holders()).toEqual(['fw1', 'fw2', 'fw3']);
@@ -114,21 +113,14 @@ describe('a delete', () => {
   });
 
   it('is not carried out by a member that gets it late', async () => {
-    const { clock, admins, fw2, order, holders } = await orderSite();
-    admins.delaysMs.set('fw2', 5_000);
+    const { clock, cluster, fw2, order, holders } = await orderSite();
+    cluster.callDelaysMs.set('fw2', 5_000);
     expect(await order()).toMatchObject({ unconfirmed: ['fw2'] });
-    admins.delaysMs.clear();
+    cluster.callDelaysMs.clear();
     fw2.setVrrp('MASTER');
     fw2.kernel.born(flow);
     await clock.advance(5_000);
     expect(holders()).toContain('fw2');
-  });
-
-  it('is confirmed by a member of an older release', async () => {
-    const { fw1, order, holders } = await orderSite({}, ['fw3']);
-    fw1.kernel.born(flow);
-    expect(await order()).toEqual(whole);
-    expect(holders()).toEqual([]);
   });
 
   it('is not confirmed while the log is stalled', async () => {
@@ -146,8 +138,8 @@ describe('a delete', () => {
   });
 
   it('fails if the traffic moves meanwhile', async () => {
-    const { clock, admins, fw2, order } = await orderSite();
-    admins.delaysMs.set('fw2', 100);
+    const { clock, cluster, fw2, order } = await orderSite();
+    cluster.callDelaysMs.set('fw2', 100);
     clock.setTimer(300, () => fw2.setVrrp('MASTER'));
     await expect(order()).rejects.toMatchObject({ code: 'incomplete' });
   });
@@ -223,7 +215,9 @@ describe('with two traffic groups, a delete', () => {
   });
 
   it('fails if a MASTER with a matching flow does not take it', async () => {
-    const admins = new Admins(await twoGroups(), ['fw2']);
+    const cluster = await twoGroups();
+    const admins = new Admins(cluster);
+    cluster.callDelaysMs.set('fw2', Infinity);
     expect(await admins.ask('fw1', (it) => it.deleteFlows({ sport: 1 }))).toBe(1);
     await expect(admins.ask('fw1', (it) => it.deleteFlows({}))).rejects.toMatchObject({
       code: 'incomplete',

@@ -1,11 +1,4 @@
-import type {
-  Comparison,
-  NodeStatus,
-  PeerDocuments,
-  Problem,
-  Replicator,
-  Witness,
-} from '@raftwall/replicator';
+import type { Comparison, NodeStatus, Problem, Replicator, Witness } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
 import { setName } from '../../config/set-options.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
@@ -23,6 +16,7 @@ import type { Intended } from './normalizer.ts';
 import { OwnProfile } from './own-profile.ts';
 import { PeerProfiles } from './peer-profiles.ts';
 import type { Profiles } from './profile.ts';
+import { listingDocument, memberProfile } from './topics.ts';
 import {
   clockProblems,
   PROBLEMS_MAX,
@@ -34,7 +28,6 @@ import { interfaceProblems } from './vip-interfaces.ts';
 
 export interface MemberComparisonDependencies {
   readonly member: Replicator | Witness;
-  readonly documents: PeerDocuments;
   /** null on a witness. */
   readonly host: FirewallSources | null;
   readonly revision: () => number;
@@ -67,14 +60,21 @@ export class MemberComparison implements Comparison {
   };
 
   constructor(dependencies: MemberComparisonDependencies) {
-    const { documents, host } = dependencies;
-    documents.serve((name) => this.#own.document(name));
+    const { member, host } = dependencies;
+    const { calls } = member.parts;
+    calls.serve(memberProfile, () => {
+      const { profile, digest } = this.#own;
+      return digest === undefined ? undefined : { profile, digest, wallClockMs: Date.now() };
+    });
+    calls.serve(listingDocument, (digest) => this.#own.firewall?.document(digest));
     host?.ruleset.onChange(() => void this.#run());
     this.#dependencies = dependencies;
     this.#own = new OwnProfile(host);
-    this.#peers = new PeerProfiles(documents);
-    this.#listings = new ListingDifferences((id, digest) => documents.fetch(id, digest));
-    this.#pairListings = new ListingDifferences((id, digest) => documents.fetch(id, digest));
+    this.#peers = new PeerProfiles(calls);
+    this.#listings = new ListingDifferences((id, digest) => calls.ask(id, listingDocument, digest));
+    this.#pairListings = new ListingDifferences((id, digest) =>
+      calls.ask(id, listingDocument, digest),
+    );
   }
 
   get digest(): string | undefined {

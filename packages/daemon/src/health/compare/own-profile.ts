@@ -3,17 +3,10 @@ import { messageOf } from '../../runtime/failure-text.ts';
 import { FirewallProfile, type FirewallSources, type PeerNeeds } from './firewall-profile.ts';
 import { digestOf } from './listing.ts';
 import { type Intended, Normalizer } from './normalizer.ts';
-import { emptyProfile, type Profile } from './profile.ts';
+import { emptyProfile, type Profile, profileMethod } from './profile.ts';
 import { sharedSettings } from './shared-settings.ts';
 
-/** The name of the document with the profile. The others are named by their digests. */
-export const PROFILE_DOCUMENT = 'profile';
 const clockStepMs = 250;
-/**
- * The way in which profiles are made. Release 0.5.0 knows an earlier one too. It takes that one if a profile names no method, and
- * compares only profiles whose basis ends with its own method.
- */
-const method = 2;
 
 /** This member's profile, and the documents that the others may fetch. */
 export class OwnProfile {
@@ -38,12 +31,6 @@ export class OwnProfile {
       new FirewallProfile(sources, () => {
         this.#isStale = true;
       });
-  }
-
-  document(name: string): string | undefined {
-    if (name !== PROFILE_DOCUMENT) return this.firewall?.document(name);
-    const profile = { ...this.profile, method, methodMax: method };
-    return JSON.stringify({ profile, digest: this.digest, wallClockMs: Date.now() });
   }
 
   /** One call at a time. */
@@ -82,7 +69,7 @@ export class OwnProfile {
     return {
       ...rest,
       ignore: config.comparison?.ignore ?? [],
-      basis: `${this.#basis} ${method}`,
+      basis: `${this.#basis} ${profileMethod}`,
       values: Object.fromEntries(all.filter(([name]) => isCompared(name))),
       vips: vips?.filter((it) => isCompared(`VIP ${it}`)) ?? null,
       gaps: gaps.concat(this.#failure ?? []).filter(isCompared),

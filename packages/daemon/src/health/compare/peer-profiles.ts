@@ -1,6 +1,6 @@
-import type { PeerDocuments } from '@raftwall/replicator';
-import { PROFILE_DOCUMENT } from './own-profile.ts';
-import { decodeProfile, type Profile } from './profile.ts';
+import type { PeerCalls } from '@raftwall/replicator';
+import type { Profile } from './profile.ts';
+import { memberProfile } from './topics.ts';
 import type { ClockReading } from './value-differences.ts';
 
 /** Clocks drift without a change of the digest. */
@@ -16,11 +16,11 @@ export interface MemberProfile {
 /** The newest profile of each other member, also while it is unreachable. */
 export class PeerProfiles {
   readonly known = new Map<string, MemberProfile>();
-  readonly #documents: Pick<PeerDocuments, 'fetch'>;
+  readonly #calls: PeerCalls;
   readonly #silent = new Set<string>();
 
-  constructor(documents: Pick<PeerDocuments, 'fetch'>) {
-    this.#documents = documents;
+  constructor(calls: PeerCalls) {
+    this.#calls = calls;
   }
 
   /** The members that announce a new profile and do not send it. */
@@ -46,7 +46,7 @@ export class PeerProfiles {
 
   async #fetch(id: string, announced: string | undefined): Promise<void> {
     const startMs = performance.now();
-    const answer = decodeProfile((await this.#documents.fetch(id, PROFILE_DOCUMENT)) ?? '');
+    const answer = await this.#calls.ask(id, memberProfile, undefined);
     if (answer === null) {
       if (this.known.get(id)?.digest !== announced) this.#silent.add(id);
       return;

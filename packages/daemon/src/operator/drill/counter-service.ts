@@ -1,4 +1,4 @@
-import { type PeerDocuments, Turns } from '@raftwall/replicator';
+import { formats, type PeerCalls, type Topic, Turns } from '@raftwall/replicator';
 import type { EntryLookup } from '../../kernel/entry-lookup.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import type { Logger } from '../../runtime/logger.ts';
@@ -8,7 +8,7 @@ import type { SessionCounts } from './session-history.ts';
 import { type EntryScan, entriesOf, type SessionEntry } from './session-sample.ts';
 
 export interface CounterServiceDependencies {
-  readonly documents: Pick<PeerDocuments, 'fetch' | 'serve'>;
+  readonly calls: PeerCalls;
   readonly logger: Pick<Logger, 'warn'>;
   readonly newCounter: () => Promise<SessionCounter>;
   readonly newLookup: () => EntryLookup;
@@ -33,7 +33,12 @@ interface Lease {
   sessions: FollowedSessions | null;
 }
 
-const documentPrefix = 'drill ';
+export const drillCounters: Topic<Request & { readonly drill: string }, Answer> = {
+  name: 'drill',
+  request: formats.json(),
+  answer: formats.json(),
+};
+
 /** The rules are removed if the drill's node is silent for this long. */
 const leaseMs = 60_000;
 /** `watch` reads the whole conntrack table. */
@@ -47,23 +52,18 @@ export class CounterService {
 
   constructor(dependencies: CounterServiceDependencies) {
     this.#dependencies = dependencies;
-    dependencies.documents.serve((name) => {
-      if (!name.startsWith(documentPrefix)) return undefined;
-      return this.#answer(name.slice(documentPrefix.length))
-        .catch((error): Answer => ({ error: messageOf(error) }))
-        .then((answer) => JSON.stringify(answer));
-    });
+    dependencies.calls.serve(drillCounters, (request) =>
+      this.#answer(request).catch((error) => ({ error: messageOf(error) })),
+    );
   }
 
   /** Asks the service of another member. @throws {Error} With the reason why it does not count. */
   async ask(member: string, drill: string, request: Request): Promise<readonly SessionCounts[]> {
-    const name = documentPrefix + JSON.stringify({ drill, ...request });
-    const text = await this.#dependencies.documents.fetch(member, name, answerMs[request.verb]);
-    if (text === null) {
-      const older = request.verb === 'watch' ? 'runs a release before 0.5.0, or ' : '';
-      throw new Error(`it ${older}did not answer`);
-    }
-    const { counts = [], error } = JSON.parse(text) as Answer;
+    const { calls } = this.#dependencies;
+    const timeoutMs = answerMs[request.verb];
+    const answer = await calls.ask(member, drillCounters, { drill, ...request }, { timeoutMs });
+    if (answer === null) throw new Error('it did not answer');
+    const { counts = [], error } = answer;
     if (error !== undefined) throw new Error(error);
     return counts;
   }
@@ -113,8 +113,7 @@ export class CounterService {
     });
   }
 
-  async #answer(text: string): Promise<Answer> {
-    const request = JSON.parse(text) as Request & { readonly drill: string };
+  async #answer(request: Request & { readonly drill: string }): Promise<Answer> {
     switch (request.verb) {
       case 'watch':
         await this.watch(request.drill, await entriesOf(request.keys, this.#dependencies.scan));

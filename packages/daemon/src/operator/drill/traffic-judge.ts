@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FlowFields } from '@raftwall/flow-table';
-import type { PeerDocuments, Replicator, TrafficWatch, Witness } from '@raftwall/replicator';
+import type { Replicator, TrafficWatch, Witness } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
 import type { HostKernel } from '../../kernel/host-kernel.ts';
 import type { Logger } from '../../runtime/logger.ts';
@@ -14,7 +14,6 @@ import { untested } from './traffic-report.ts';
 
 export interface TrafficJudgeDependencies {
   readonly config: () => DaemonConfig;
-  readonly documents: PeerDocuments;
   readonly kernel: HostKernel;
   readonly logger: Logger;
   readonly member: Replicator | Witness;
@@ -29,10 +28,10 @@ export class TrafficJudge {
   readonly #scan: EntryScan = (visit) => this.#dependencies.kernel.scan(visit);
 
   constructor(dependencies: TrafficJudgeDependencies) {
-    const { documents, kernel, logger } = dependencies;
+    const { member, kernel, logger } = dependencies;
     this.#dependencies = dependencies;
     this.#counters = new CounterService({
-      documents,
+      calls: member.parts.calls,
       logger,
       newCounter: async () => new SessionCounter(await kernel.hooks()),
       newLookup: () => kernel.newLookup(),

@@ -1,26 +1,28 @@
+import { formats } from '@raftwall/replicator';
 import { expect, it } from 'vitest';
 import { ClusterTimeline } from '../../../src/timeline/cluster-timeline.ts';
 import { FailoverEvents } from '../../../src/timeline/failover-events.ts';
 import { standInId } from '../../../src/timeline/merge.ts';
+import { linkedCalls } from '../../support/linked-calls.ts';
 import { openStore } from './stores.ts';
 
 const nowMs = Date.now();
 const hourMs = 3_600_000;
 
-/** @param others by id: the answer of a further member to every request */
+/** @param others by id: the answer of a further member to every request; null if it is unreachable */
 async function pair(offsetMs = 0, others: Record<string, string | null> = {}) {
   const stores = [await openStore(undefined, 'fw1'), await openStore(undefined, 'fw2')];
-  const readers = new Map();
+  const answering = Object.keys(others).filter((id) => others[id] !== null);
+  const calls = linkedCalls(['fw1', 'fw2', ...answering]);
+  const anyRequest = { name: '', request: formats.text, answer: formats.text };
+  for (const [at, id] of answering.entries()) calls[2 + at].serve(anyRequest, () => others[id]);
   const [timeline] = stores.map(
     (store, at) =>
       new ClusterTimeline({
         store,
         members: () => ['fw1', 'fw2', ...Object.keys(others)],
         wallClockMs: () => nowMs + at * offsetMs,
-        documents: {
-          serve: (reader) => readers.set(store.node, reader),
-          request: async (id, name) => readers.get(id)?.(name) ?? others[id],
-        },
+        calls: calls[at],
       }),
   );
   const read = (query = {}) =>
@@ -39,11 +41,11 @@ it('orders and selects by the clock of the asked member', async () => {
   expect((await read()).warnings).toEqual([expect.stringMatching(/fw2 is 60 min behind/)]);
 });
 
-it('names the members that are silent, older or not understood', async () => {
+it('names the members that are silent, starting or not understood', async () => {
   const { read } = await pair(0, { fw3: null, fw4: '', fw5: '7' });
   expect((await read()).warnings).toEqual([
     'fw3 did not answer, so its own events are missing.',
-    'fw4 runs a release before 0.5.0, which stores no events.',
+    'fw4 did not answer, so its own events are missing.',
     'fw5 did not answer, so its own events are missing.',
   ]);
 });

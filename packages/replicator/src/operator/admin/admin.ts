@@ -37,7 +37,6 @@ import { MemberChanges } from './member-changes.ts';
 import { NewestFlows } from './newest-flows.ts';
 import { OrderRelay } from './order-relay.ts';
 import { Owners } from './owners.ts';
-import type { PeerDocuments } from './peer-documents.ts';
 import { isOnItsOwn, requireQuorum, throughLog } from './quorum.ts';
 import { RemovalDrain } from './removal-drain.ts';
 import { type HealthSources, StatusBoard } from './status-board.ts';
@@ -46,8 +45,6 @@ import { Switchover, type SwitchoverOptions } from './switchover.ts';
 export type AdminOptions = SwitchoverOptions;
 
 interface AdminSources extends HealthSources, Pick<DrillDependencies, 'watchTraffic'> {
-  /** Without it, other members get an order only from the log, and none confirms it. */
-  readonly documents?: PeerDocuments;
   /** Stores whether the node is to start drained. */
   keepDrained?(isDrained: boolean): Promise<void>;
   verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
@@ -89,8 +86,8 @@ export class Admin implements AdminPort {
     this.#sources = sources;
     this.#listing = new FlowListing(node, nextTurn);
     this.#kernelListing = node.parts.flows && new KernelListing(node, node.parts.flows, nextTurn);
-    this.#newestFlows = new NewestFlows(node, sources?.documents);
-    this.#orders = new ClusterOrders(node, new OrderRelay(node, sources?.documents), this.#listing);
+    this.#newestFlows = new NewestFlows(node);
+    this.#orders = new ClusterOrders(node, new OrderRelay(node), this.#listing);
     this.#switchover = new Switchover(options, node, this.board);
     this.#removalDrain = new RemovalDrain(node);
     this.#memberChanges = new MemberChanges(options, node, sources);

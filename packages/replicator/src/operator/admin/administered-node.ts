@@ -1,4 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
+import type { PeerCalls } from '../../calls/peer-calls.ts';
 import type { JoinProgress } from '../../cluster/join-progress.ts';
 import type { MovingGroup, Preparation } from '../../cluster/preparation.ts';
 import type { Steering } from '../../cluster/steering/steering.ts';
@@ -91,6 +92,7 @@ export interface AdministeredNode extends TableNode {
     readonly verification: Verification;
     readonly survey: Survey;
     readonly questions: Questions;
+    readonly calls: PeerCalls;
     readonly preparation: Preparation;
     readonly digestWatch: DigestWatch;
     readonly joinProgress: JoinProgress;

@@ -1,10 +1,6 @@
 import { RefusalError } from '../../errors.ts';
-import { packFlows } from '../../flows/packed-flows.ts';
 import { isWitness } from '../../log/cluster-state.ts';
-import { CommandKind } from '../../log/command.ts';
 import { sampleFlowsMax } from '../../log/event-log.ts';
-import { isAgreed } from '../../log/feature-level.ts';
-import { ExplainTopic } from '../checks/explain-answers.ts';
 import type { FlowOrder, FlowOrderResult } from '../views/admin-port.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import type { FlowListing } from './flow-listing.ts';
@@ -78,11 +74,11 @@ export class ClusterOrders {
     done.push(...resultsOf(first));
     const groups = done.flatMap((it) => it.groups);
     const index = Math.max(0, ...groups.map((it) => it.index ?? 0));
-    const second = await this.#step(membersWith('done', first), { order, index });
+    const second = await this.#step(membersDone(first), { order, index });
     requireDone([...first, ...second]);
     requireNoMove(first, second);
     await this.#requireAllGroups(order, groups);
-    const confirmed = await this.#confirmed(first, second, groups);
+    const confirmed = confirmedBy(second, groups);
     const unreplicated = resultsOf(second).reduce((sum, it) => sum + it.unreplicated, 0);
     return {
       flows: flowsIn(groups) + unreplicated,
@@ -104,37 +100,22 @@ export class ClusterOrders {
       if (!(await this.#listing.hasRow(query, (row) => selectors.isIn(name, row)))) continue;
       throw new RefusalError(
         'incomplete',
-        `the flows of the traffic group ${name} are unchanged: its MASTER is unreachable, or runs a release before 0.5.0`,
+        `the flows of the traffic group ${name} are unchanged: its MASTER did not answer`,
       );
     }
   }
-
-  /** A standby's rows change only with a commit. */
-  async #confirmed(
-    first: Answers,
-    second: Answers,
-    results: readonly GroupResult[],
-  ): Promise<string[]> {
-    const committed = results.filter(({ index }) => index !== null).map(({ group }) => group);
-    if (!results.every(({ group }) => committed.includes(group))) return [];
-    const older = await this.#haveApplied(membersWith('older', first));
-    const inSync = [...second].filter(([, it]) => it.kind === 'done' && !it.result.isBehind);
-    return [...inSync.map(([id]) => id), ...older];
-  }
-
-  /** A member that answers a question in the log has applied the entries before it. */
-  async #haveApplied(members: readonly string[]): Promise<string[]> {
-    const { parts, dependencies } = this.#node;
-    if (members.length === 0 || !isAgreed(dependencies.state, CommandKind.question)) return [];
-    return await parts.questions.ask(members, ExplainTopic.has, packFlows([])).then(
-      (answers) => [...answers.keys()],
-      () => [],
-    );
-  }
 }
 
-function membersWith(kind: StepAnswer['kind'], answers: Answers): string[] {
-  return [...answers.keys()].filter((id) => answers.get(id)?.kind === kind);
+/** A standby's rows change only with a commit. */
+function confirmedBy(second: Answers, results: readonly GroupResult[]): string[] {
+  const committed = results.filter(({ index }) => index !== null).map(({ group }) => group);
+  if (!results.every(({ group }) => committed.includes(group))) return [];
+  const inSync = [...second].filter(([, it]) => it.kind === 'done' && !it.result.isBehind);
+  return inSync.map(([id]) => id);
+}
+
+function membersDone(answers: Answers): string[] {
+  return [...answers.keys()].filter((id) => answers.get(id)?.kind === 'done');
 }
 
 function resultsOf(answers: Answers): StepResult[] {

@@ -1,24 +1,26 @@
-import { closedListLevel } from '../../log/feature-level.ts';
+import { formats, type Topic } from '../../calls/topic.ts';
 import { copiedWindowMs, rareWindowMs } from '../../options.ts';
 import { activeOf } from '../../role/state.ts';
 import { pause, until } from '../../tasks.ts';
 import type { AdministeredNode } from './administered-node.ts';
-import type { PeerDocuments } from './peer-documents.ts';
 
 /** The log index at which a member has committed the flows that its kernel had when it was asked. */
-const documentName = 'committed-flows';
+export const committedFlows: Topic<void, number> = {
+  name: 'committed-flows',
+  request: formats.none,
+  answer: formats.number,
+};
+
 /** By then an active node has committed without being asked. */
 const commitMs = rareWindowMs + copiedWindowMs;
 
 /** The active nodes gather new flows for most of a second. This has them commit at once, for a reader of the table. */
 export class NewestFlows {
   readonly #node: AdministeredNode;
-  readonly #documents: PeerDocuments | undefined;
 
-  constructor(node: AdministeredNode, documents: PeerDocuments | undefined) {
+  constructor(node: AdministeredNode) {
     this.#node = node;
-    this.#documents = documents;
-    documents?.serve((name) => (name === documentName ? this.#commit() : undefined));
+    node.parts.calls.serve(committedFlows, () => this.#commit());
   }
 
   /** @param isLocal whether the reader accepts older data, so that a slow cluster must not delay it much */
@@ -34,19 +36,17 @@ export class NewestFlows {
   }
 
   async #waitFor(active: string, timeoutMs: number): Promise<void> {
-    const { clock, state } = this.#node.dependencies;
+    const { clock } = this.#node.dependencies;
     if (active === this.#node.options.node) return await this.#node.settle?.();
-    const index = await this.#documents?.fetch(active, documentName, timeoutMs);
-    if (index) {
-      await until(clock, () => this.#node.appliedIndex >= Number(index), { timeoutMs, lookMs: 2 });
-    } else if (state.featureLevel >= closedListLevel) {
-      // Release 0.4.0 gathers as long, and does not know the request.
-      await pause(clock, timeoutMs);
-    }
+    const index = await this.#node.parts.calls.ask(active, committedFlows, undefined, {
+      timeoutMs,
+    });
+    if (index === null) return;
+    await until(clock, () => this.#node.appliedIndex >= index, { timeoutMs, lookMs: 2 });
   }
 
-  async #commit(): Promise<string> {
+  async #commit(): Promise<number> {
     await this.#node.settle?.();
-    return String(this.#node.appliedIndex);
+    return this.#node.appliedIndex;
   }
 }

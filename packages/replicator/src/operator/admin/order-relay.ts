@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
+import { formats, type Topic } from '../../calls/topic.ts';
 import type { FlowOrder } from '../views/admin-port.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import type { StepResult } from './local-flows.ts';
-import type { PeerDocuments } from './peer-documents.ts';
 
 /** With an index it is the step `follow` of `LocalFlows`, and otherwise `carryOut`. */
 export interface OrderStep {
@@ -10,11 +10,24 @@ export interface OrderStep {
   readonly index?: number;
 }
 
-/** `older`: the member's release takes no orders from others. */
 export type StepAnswer =
   | { readonly kind: 'done'; readonly result: StepResult }
   | { readonly kind: 'failed'; readonly message: string }
-  | { readonly kind: 'older' | 'silent' };
+  | { readonly kind: 'silent' };
+
+/** Has a member fetch a step from its sender, and run it. */
+export const orderResult: Topic<[id: string, sender: string], StepAnswer> = {
+  name: 'order-result',
+  request: formats.words(formats.text),
+  answer: formats.json(),
+};
+
+/** The step with this id. It is handed out once. */
+export const orderStep: Topic<string, OrderStep> = {
+  name: 'order-step',
+  request: formats.text,
+  answer: formats.json(),
+};
 
 /** A member that runs has fetched its step by then. */
 const fetchMs = 2_000;
@@ -26,21 +39,14 @@ const stepMs = 120_000;
  */
 export class OrderRelay {
   readonly #node: AdministeredNode;
-  readonly #documents: PeerDocuments | undefined;
   /** By id, until the member has fetched them. */
   readonly #offered = new Map<string, OrderStep>();
 
-  constructor(node: AdministeredNode, documents: PeerDocuments | undefined) {
+  constructor(node: AdministeredNode) {
+    const { calls } = node.parts;
     this.#node = node;
-    this.#documents = documents;
-    documents?.serve((name) => {
-      const [topic, id = '', sender = ''] = name.split(' ');
-      if (topic === 'order-step') return this.#handOut(id);
-      if (topic !== 'order-result') return undefined;
-      return this.#fetchAndRun(documents, sender, id)
-        .catch(failureOf)
-        .then((answer) => JSON.stringify(answer));
-    });
+    calls.serve(orderStep, (id) => this.#handOut(id));
+    calls.serve(orderResult, ([id, sender]) => this.#fetchAndRun(sender, id).catch(failureOf));
   }
 
   async run(member: string, step: OrderStep): Promise<StepAnswer> {
@@ -53,25 +59,26 @@ export class OrderRelay {
       return parts.consensus.status().members.some((it) => it.id === member && it.connected);
     };
     this.#offered.set(id, step);
-    const name = `order-result ${id} ${options.node}`;
-    const text = await this.#documents?.request(member, name, stepMs, isAwaited);
+    const answer = await parts.calls.ask(member, orderResult, [id, options.node], {
+      timeoutMs: stepMs,
+      isAwaited,
+    });
     this.#offered.delete(id);
-    if (text === '') return { kind: 'older' };
-    return text ? (JSON.parse(text) as StepAnswer) : { kind: 'silent' };
+    return answer ?? { kind: 'silent' };
   }
 
-  #handOut(id: string): string {
+  #handOut(id: string): OrderStep | undefined {
     const step = this.#offered.get(id);
     this.#offered.delete(id);
-    return step === undefined ? '' : JSON.stringify(step);
+    return step;
   }
 
-  async #fetchAndRun(documents: PeerDocuments, sender: string, id: string): Promise<StepAnswer> {
+  async #fetchAndRun(sender: string, id: string): Promise<StepAnswer> {
     const { clock } = this.#node.dependencies;
     const deadlineMs = clock.nowMs() + fetchMs;
-    const text = await documents.fetch(sender, `order-step ${id}`, fetchMs);
-    if (text === null || clock.nowMs() > deadlineMs) return { kind: 'silent' };
-    return await this.#runHere(JSON.parse(text) as OrderStep);
+    const step = await this.#node.parts.calls.ask(sender, orderStep, id, { timeoutMs: fetchMs });
+    if (step === null || clock.nowMs() > deadlineMs) return { kind: 'silent' };
+    return await this.#runHere(step);
   }
 
   async #runHere({ order, index }: OrderStep): Promise<StepAnswer> {

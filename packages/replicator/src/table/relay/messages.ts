@@ -13,8 +13,8 @@ export const PeerMessageKind = {
   kernelQuery: 15,
   kernelAnswer: 16,
   reach: 17,
-  documentRequest: 20,
-  document: 21,
+  callRequest: 20,
+  callAnswer: 21,
 } as const;
 
 /** A message from one firewall to another, beside the log. It may be lost. */

@@ -1,0 +1,21 @@
+import { formats, type Topic } from '@raftwall/replicator';
+import { decodeProfile, profileMethod } from './profile.ts';
+
+export const memberProfile: Topic<void, ReturnType<typeof decodeProfile>> = {
+  name: 'profile',
+  request: formats.none,
+  answer: {
+    encode: ({ profile, ...rest }) => {
+      const methods = { method: profileMethod, methodMax: profileMethod };
+      return JSON.stringify({ profile: { ...profile, ...methods }, ...rest });
+    },
+    decode: decodeProfile,
+  },
+};
+
+/** A document of a `Listing`. The request is its digest alone. */
+export const listingDocument: Topic<string, string> = {
+  name: '',
+  request: formats.text,
+  answer: formats.text,
+};

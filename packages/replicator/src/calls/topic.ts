@@ -1,0 +1,32 @@
+/** How a request or an answer is written as text. */
+export interface Format<Value> {
+  encode(value: Value): string;
+  /** @throws {Error} If the text is malformed. */
+  decode(text: string): Value;
+}
+
+/** One kind of call between members. Its name and its formats are part of the protocol. */
+export interface Topic<Request, Answer> {
+  /** The first word of its requests. A topic with an empty name gets the requests that no other topic has. */
+  readonly name: string;
+  readonly request: Format<Request>;
+  readonly answer: Format<Answer>;
+}
+
+const none: Format<void> = { encode: () => '', decode: () => undefined };
+const text: Format<string> = { encode: String, decode: String };
+const number: Format<number> = { encode: String, decode: Number };
+
+function json<Value>(): Format<Value> {
+  return { encode: JSON.stringify, decode: JSON.parse };
+}
+
+/** A list with spaces between its items. */
+function words<List extends readonly unknown[]>(item: Format<List[number]>): Format<List> {
+  return {
+    encode: (list) => list.map((it) => item.encode(it)).join(' '),
+    decode: (line) => line.split(' ').map((it) => item.decode(it)) as unknown as List,
+  };
+}
+
+export const formats = { none, text, number, json, words };
