@@ -51,7 +51,7 @@ export function replaceTokens(access: TokenAccess, tokens: Tokens): void {
 export function addRevocationCheck(app: App, access: TokenAccess, port?: TokenPort): void {
   app.addHook('preHandler', async (request, reply) => {
     const { role } = request.routeOptions.config;
-    if (role === 'operator' || role === 'admin') await port?.catchUp?.();
+    if (role === 'operator' || role === 'admin') await port?.catchUp();
     authorize(access, request);
     if (request.method !== 'GET') return;
     if (request.socket.destroyed) return void reply.hijack();

@@ -70,9 +70,9 @@ export interface TokenPort {
     options?: { readonly replace: boolean },
   ): Promise<ApiToken>;
   revokeApiToken(name: string): Promise<ApiTokenDelivery[]>;
-  listJoinTokens?(): Promise<JoinTokenView[]>;
-  revokeJoinToken?(id: string): Promise<{ readonly id: string }>;
-  listApiTokens?(): Promise<ApiTokenView[]>;
+  listJoinTokens(): Promise<JoinTokenView[]>;
+  revokeJoinToken(id: string): Promise<{ readonly id: string }>;
+  listApiTokens(): Promise<ApiTokenView[]>;
   /** Resolves when the API has every change of the tokens that was committed before the call. Rejects without a quorum. */
-  catchUp?(): Promise<void>;
+  catchUp(): Promise<void>;
 }

@@ -238,8 +238,7 @@ export class SimDaemon {
     const pathPorts = {
       clock: this.process,
       wallClockMs: () => Date.UTC(2026, 0) + host.world.nowMs + numberOf(host.id) * clockSkewMs,
-      sendToPeer: (to: string, bytes: Uint8Array) =>
-        this.#followed?.sendDirect?.(to, bytes) ?? false,
+      sendToPeer: (to: string, bytes: Uint8Array) => this.#followed?.sendDirect(to, bytes) ?? false,
       kernel: this.kernel,
       replyQueue: host.plan.isSync ? new SimReplyQueue(host, this.process) : null,
       arrivalQueue: host.plan.routes?.isAsymmetric ? new SimArrivalQueue(host, this.process) : null,
@@ -261,6 +260,7 @@ export class SimDaemon {
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),
+        interfaces: () => new Map(),
         creationTimes: () => host.vipTimes,
         onChange: (listener) => {
           this.#onAddresses = listener;

@@ -16,6 +16,7 @@ export function simDisk(
     stamp: disk.stamp,
     log: disk.log,
     isClockReliable: true,
+    checkClock: async () => {},
     write: async (stamp) => {
       await sync();
       disk.stamp = stamp;

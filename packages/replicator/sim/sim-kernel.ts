@@ -156,6 +156,11 @@ export class SimKernel implements Kernel {
     return this.#dependencies.conntrack.packets;
   }
 
+  /** The model does not count them, so a standby never suspects asymmetric paths. */
+  undeliveredPackets(): number {
+    return 0;
+  }
+
   timeouts(): FlowTimeouts {
     return simTimeouts;
   }

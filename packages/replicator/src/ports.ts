@@ -97,9 +97,9 @@ export interface Kernel {
   /** Entries beyond which a create evicts others (nf_conntrack_max), 0 for no limit. */
   countMax(): number;
   /** Packets that it has routed, of any flow. */
-  forwardedPackets?(): number;
+  forwardedPackets(): number;
   /** Packets that it has received and not delivered to a local protocol: forwarded and dropped ones. */
-  undeliveredPackets?(): number;
+  undeliveredPackets(): number;
   /** Its own timeouts, as its settings say now. */
   timeouts(): FlowTimeouts;
   /** Looks whether this kernel tracks and translates, by address family (rule K15); one look at a time. */
@@ -259,10 +259,10 @@ export interface Consensus {
   /** Resolves when the leader has the command in its log, committed or not; rejects when it surely or possibly has not. */
   submit(command: Uint8Array): Promise<void>;
   /** Sends data to one member beside the log; it may be lost. @returns false if the member cannot take it now */
-  sendDirect?(to: string, data: Uint8Array): boolean;
-  onDirect?(listener: (data: Uint8Array) => void): void;
+  sendDirect(to: string, data: Uint8Array): boolean;
+  onDirect(listener: (data: Uint8Array) => void): void;
   /** Makes its heartbeats and its election timeout so many times as long. */
-  slowDown?(factor: number): void;
+  slowDown(factor: number): void;
   /** A commit index that the leader, confirmed by a quorum, named after the call. */
   readIndex(): Promise<number>;
   transferLeadership(target: string): Promise<void>;
@@ -352,10 +352,10 @@ export interface RouteSink {
 /** This node's own addresses (rule K1). */
 export interface AddressSource {
   current(): readonly string[];
-  /** The name of each address's interface. Without it, all count as on one interface. */
-  interfaces?(): ReadonlyMap<string, string>;
+  /** The name of each address's interface. */
+  interfaces(): ReadonlyMap<string, string>;
   /** When the kernel added each address, in any unit. It shows that a VIP has stayed while the daemon was down. */
-  creationTimes?(): ReadonlyMap<string, number>;
+  creationTimes(): ReadonlyMap<string, number>;
   onChange(listener: () => void): void;
 }
 
@@ -471,7 +471,7 @@ export interface LocalDisk {
   /** false if the wall clock may have stood still or gone back since the stamp's last time. */
   readonly isClockReliable: boolean;
   /** Updates `isClockReliable`, because NTP may have set the clock since. */
-  checkClock?(): Promise<void>;
+  checkClock(): Promise<void>;
   wallMs(): number;
   /** The last entry that the state machine has applied. */
   applied(): LogId;

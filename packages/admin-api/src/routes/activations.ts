@@ -82,6 +82,6 @@ export function addActivationRoutes(app: App, { node }: RouteContext): void {
         response: { 200: Type.Array(FailoverSchema) },
       },
     },
-    (_request, reply) => reply.send(node.failovers?.() ?? []),
+    (_request, reply) => reply.send(node.failovers()),
   );
 }

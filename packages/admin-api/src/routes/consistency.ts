@@ -22,6 +22,6 @@ export async function settleFlows(
   node: Pick<AdminPort, 'barrier' | 'waitForNewFlows'>,
   wanted: 'linearizable' | 'local' | undefined,
 ): Promise<void> {
-  await node.waitForNewFlows?.(wanted === 'local');
+  await node.waitForNewFlows(wanted === 'local');
   await settle(node, wanted);
 }

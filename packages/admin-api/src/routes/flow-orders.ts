@@ -104,16 +104,10 @@ export function addFlowOrderRoutes(app: App, { node }: RouteContext, access: Acc
 
 /** A key may be that of an unreplicated flow, so it counts as unknown only if no kernel had it. */
 async function carryOut(node: AdminPort, order: FlowOrder, by?: string): Promise<FlowOrderResult> {
-  const result = await (node.orderFlows?.(order, by) ?? countOnly(node, order));
+  const result = await node.orderFlows(order, by);
   const { key } = order.query;
   if (key !== undefined && result.flows + result.skipped === 0) await findFlow(node, key);
   return result;
-}
-
-/** For an `AdminPort` that was written before release 0.5.0. */
-async function countOnly(node: AdminPort, { query, mark }: FlowOrder): Promise<FlowOrderResult> {
-  const flows = await (mark === undefined ? node.deleteFlows(query) : node.markFlows(query, mark));
-  return { flows, skipped: 0, unconfirmed: [] };
 }
 
 /** What a change of flows is restricted to. @throws {ProblemError} If to nothing, and nobody said so. */

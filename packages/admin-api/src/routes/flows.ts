@@ -139,7 +139,7 @@ function addCountRoute(app: App, node: AdminPort, streams: FlowStreams): void {
     async ({ query: { consistency: wanted, ...filters } }, reply) => {
       checkConditions(filters);
       await settleFlows(node, wanted);
-      const isWholeTable = Object.keys(filters).length === 0 && !node.listsKernel?.();
+      const isWholeTable = Object.keys(filters).length === 0 && !node.listsKernel();
       if (isWholeTable) return { count: node.status().flows };
       const stream = streams.open(filters, toCount);
       return reply.type('application/json').send(stream);

@@ -107,7 +107,7 @@ export function addTokenRoutes(app: App, { tokens }: RouteContext, access: Acces
   app.get(
     '/v1/join-tokens',
     { config, schema: joinListSchema },
-    () => tokens?.listJoinTokens?.() ?? refuse(),
+    () => tokens?.listJoinTokens() ?? refuse(),
   );
   app.post(
     '/v1/join-tokens',
@@ -117,12 +117,12 @@ export function addTokenRoutes(app: App, { tokens }: RouteContext, access: Acces
   app.post(
     '/v1/join-tokens/revoke',
     { config, schema: joinRevokeSchema },
-    ({ body }) => tokens?.revokeJoinToken?.(body.id) ?? refuse(),
+    ({ body }) => tokens?.revokeJoinToken(body.id) ?? refuse(),
   );
   app.get(
     '/v1/api-tokens',
     { config, schema: listSchema },
-    () => tokens?.listApiTokens?.() ?? refuse(),
+    () => tokens?.listApiTokens() ?? refuse(),
   );
   app.post('/v1/api-tokens', { config, schema: createSchema }, (request) => {
     const { name, role, replace = false } = request.body;

@@ -59,6 +59,7 @@ export async function apiUnderTest(limits: Partial<ApiLimits> = {}): Promise<Api
       createApiToken: async (name, role) => {
         return { name, role, token: 'secret', ca: 'PEM', caFile: '/ca.pem', members: delivered };
       },
+      catchUp: async () => {},
       revokeApiToken: async () => delivered,
       listJoinTokens: async () => [
         {

@@ -59,13 +59,13 @@ async function get(url: string, headers: Record<string, string> = {}, setup: Set
   return { status: answer.statusCode, type: answer.headers['content-type'], body: answer.body };
 }
 
-it.each(['/v1/status', '/v1/members', '/metrics'])('GET %s waits for no election', async (url) => {
-  const waitForElection = vi.fn();
-  Object.assign(node, { waitForElection });
-  node.current = sampleStatus({ leader: null, quorum: false });
-  expect((await get(url)).status).toBe(200);
-  expect(waitForElection).not.toHaveBeenCalled();
-});
+it.each(['/v1/status', '/v1/members', '/metrics'])(
+  'GET %s answers without a leader',
+  async (url) => {
+    node.current = sampleStatus({ leader: null, quorum: false });
+    expect((await get(url)).status).toBe(200);
+  },
+);
 
 async function post(url: string, payload: unknown, setup: Setup = {}) {
   const app = await appOf(setup);

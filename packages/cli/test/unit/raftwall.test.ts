@@ -679,7 +679,7 @@ describe('-F', () => {
   });
 
   it('works on a MASTER that is not active, and names the members that have not confirmed', async (test) => {
-    test.onTestFinished(() => void Object.assign(node, { orderFlows: undefined }));
+    test.onTestFinished(() => void Reflect.deleteProperty(node, 'orderFlows'));
     node.current = sampleStatus({ active: 'fw2', quorum: false });
     Object.assign(node, {
       orderFlows: async () => ({ flows: 2, skipped: 1, unconfirmed: ['fw2'] }),

@@ -37,7 +37,7 @@ export class PeerCalls {
   }
 
   start(): void {
-    this.#dependencies.consensus.onDirect?.((bytes) => {
+    this.#dependencies.consensus.onDirect((bytes) => {
       if (bytes[kindAt] === callRequest || bytes[kindAt] === callAnswer) this.#receive(bytes);
     });
   }
@@ -115,6 +115,6 @@ export class PeerCalls {
     const operations = Buffer.from(text);
     if (operations.length > textBytesMax) return false;
     const message = encodePeerMessage({ kind, node: this.#node, id, operations });
-    return this.#dependencies.consensus.sendDirect?.(to, message) ?? false;
+    return this.#dependencies.consensus.sendDirect(to, message);
   }
 }

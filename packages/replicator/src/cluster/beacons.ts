@@ -60,7 +60,7 @@ export class Beacons {
     });
     for (const { id } of consensus.status().members) {
       if (id !== this.#options.node && !isWitness(state.member(id)))
-        consensus.sendDirect?.(id, bytes);
+        consensus.sendDirect(id, bytes);
     }
   }
 

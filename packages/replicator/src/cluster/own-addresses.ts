@@ -84,7 +84,7 @@ export class OwnAddresses {
     const virtual = new Set(this.#options.virtualAddresses());
     const all = new Set(this.#dependencies.addresses.current());
     const addresses = [...all].filter((address) => !virtual.has(address)).sort();
-    const names = this.#dependencies.addresses.interfaces?.();
-    return { addresses, interfaces: addresses.map((address) => names?.get(address) ?? '') };
+    const names = this.#dependencies.addresses.interfaces();
+    return { addresses, interfaces: addresses.map((address) => names.get(address) ?? '') };
   }
 }

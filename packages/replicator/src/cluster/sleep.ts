@@ -71,7 +71,7 @@ export class Sleep {
   #setDepth(depth: number): void {
     if (depth === this.depth) return;
     this.depth = depth;
-    this.#dependencies.consensus.slowDown?.(this.isAsleep ? slowFactor : 1);
+    this.#dependencies.consensus.slowDown(this.isAsleep ? slowFactor : 1);
     this.#dependencies.onChange();
   }
 }

@@ -34,9 +34,9 @@ export class LateConsensus implements Consensus {
   readonly propose = (command: Uint8Array): Promise<Outcome> => this.#joined.propose(command);
   readonly submit = (command: Uint8Array): Promise<void> => this.#joined.submit(command);
   readonly sendDirect = (to: string, data: Uint8Array): boolean =>
-    this.#joined.sendDirect?.(to, data) ?? false;
-  readonly onDirect = (it: (data: Uint8Array) => void): void => this.#joined.onDirect?.(it);
-  readonly slowDown = (factor: number): void => this.#real?.slowDown?.(factor);
+    this.#joined.sendDirect(to, data);
+  readonly onDirect = (it: (data: Uint8Array) => void): void => this.#joined.onDirect(it);
+  readonly slowDown = (factor: number): void => this.#real?.slowDown(factor);
   readonly readIndex = (): Promise<number> => this.#joined.readIndex();
   readonly transferLeadership = (to: string): Promise<void> => this.#joined.transferLeadership(to);
   readonly changeMembers = (it: MemberChange): Promise<void> => this.#joined.changeMembers(it);

@@ -177,7 +177,7 @@ export class Firewall {
     for (const { activity } of groups) activity.onChange(() => this.meter.check());
     this.#steering?.start();
     consensus.onChange(this.context.sleep.wake);
-    consensus.onDirect?.((message) => this.#onDirect(message));
+    consensus.onDirect((message) => this.#onDirect(message));
   }
 
   stop(): void {

@@ -154,7 +154,7 @@ export class TrafficGroup {
   get vipStamps(): readonly string[] | null {
     if (!this.#policy.movesVips) return [];
     if (!this.activity.mastering) return null;
-    const times = [...(this.#context.addresses.creationTimes?.() ?? [])];
+    const times = [...this.#context.addresses.creationTimes()];
     return times.filter(([it]) => this.virtualAddresses.has(it)).map((it) => it.join(' '));
   }
 

@@ -125,7 +125,7 @@ export class PathLink {
 
   #send(to: string, bytes: Uint8Array, id: number): void {
     const { consensus, path } = this.#context;
-    const isSent = consensus.sendDirect?.(to, bytes) ?? false;
+    const isSent = consensus.sendDirect(to, bytes);
     if (!isSent && id !== 0) path.post({ kind: 'undelivered', to, id });
     this.#noteReached(to, isSent);
   }

@@ -105,8 +105,8 @@ export class PathClient {
       dumpExpectations: (found) => table.dumpExpectations(found),
       count: () => table.count(),
       countMax: () => table.countMax(),
-      forwardedPackets: () => table.forwardedPackets?.() ?? 0,
-      undeliveredPackets: () => table.undeliveredPackets?.() ?? 0,
+      forwardedPackets: () => table.forwardedPackets(),
+      undeliveredPackets: () => table.undeliveredPackets(),
       timeouts: () => table.timeouts(),
       hooks: () => table.hooks(),
     };

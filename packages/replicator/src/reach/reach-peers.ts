@@ -90,6 +90,6 @@ export class ReachPeers {
       id: '',
       operations,
     });
-    for (const id of peers) this.#dependencies.consensus.sendDirect?.(id, bytes);
+    for (const id of peers) this.#dependencies.consensus.sendDirect(id, bytes);
   }
 }

@@ -242,6 +242,7 @@ export class FakeNode implements Consensus {
       addresses: {
         current: () => this.addresses,
         interfaces: () => this.interfaces,
+        creationTimes: () => new Map(),
         onChange: (listener) => void this.#addressListeners.push(listener),
       },
       clock,
@@ -367,6 +368,8 @@ export class FakeNode implements Consensus {
   onDirect(listener: (data: Uint8Array) => void): void {
     this.#directListeners.push(listener);
   }
+
+  slowDown(): void {}
 
   isGuest = false;
   /** What it submitted, in order, whatever the log decided of it. */

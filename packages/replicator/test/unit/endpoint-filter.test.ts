@@ -13,5 +13,5 @@ it('the filter endpoints selects flows to explain, but none to delete', async ()
   for (const flow of flows) fw1.node.kernel.born(flow);
   const query = { endpoints: '2' };
   expect(await outcomeOf(fw2.admin.explain(query))).toMatchObject({ matched: 1 });
-  expect(await outcomeOf(fw1.admin.deleteFlows(query))).toMatchObject({ code: 'unsupported' });
+  expect(await outcomeOf(fw1.admin.orderFlows({ query }))).toMatchObject({ code: 'unsupported' });
 });

@@ -17,7 +17,9 @@ const adminOf = (cluster: FakeCluster, id: string): Admin =>
 describe('deleting flows', () => {
   it('on the active node ends what matches in all tables and kernels, and nothing else', async () => {
     const cluster = await clusterWithFlows();
-    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ sport: 7 }))).toBe(1);
+    expect(
+      await new Admins(cluster).ask('fw1', (it) => it.orderFlows({ query: { sport: 7 } })),
+    ).toHaveProperty('flows', 1);
     await cluster.clock.advance(200);
     for (const id of ['fw1', 'fw2', 'fw3']) {
       const { flows } = await adminOf(cluster, id).flowPage({}, 0, 100);
@@ -32,7 +34,9 @@ describe('deleting flows', () => {
     const { kernel } = cluster.node('fw1');
     kernel.refuses = (verb, flow) =>
       verb === 'delete' ? (flow.originalL4 >>> 16 === 1 ? 2 : 1) : 0;
-    await expect(new Admins(cluster).ask('fw1', (it) => it.deleteFlows({}))).rejects.toMatchObject({
+    await expect(
+      new Admins(cluster).ask('fw1', (it) => it.orderFlows({ query: {} })),
+    ).rejects.toMatchObject({
       code: 'incomplete',
     });
     await cluster.clock.advance(200);
@@ -42,22 +46,34 @@ describe('deleting flows', () => {
 
   it('by protocol, which is a name or a number', async () => {
     const cluster = await clusterWithFlows();
-    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ proto: '17' }))).toBe(0);
     expect(
-      await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ proto: '6', sport: 1 })),
-    ).toBe(1);
-    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ proto: 'TCP' }))).toBe(19);
+      await new Admins(cluster).ask('fw1', (it) => it.orderFlows({ query: { proto: '17' } })),
+    ).toHaveProperty('flows', 0);
+    expect(
+      await new Admins(cluster).ask('fw1', (it) =>
+        it.orderFlows({ query: { proto: '6', sport: 1 } }),
+      ),
+    ).toHaveProperty('flows', 1);
+    expect(
+      await new Admins(cluster).ask('fw1', (it) => it.orderFlows({ query: { proto: 'TCP' } })),
+    ).toHaveProperty('flows', 19);
   });
 
   it('by key ends that one', async () => {
     const cluster = await clusterWithFlows();
     const admin = adminOf(cluster, 'fw1');
     const key = (await admin.flowPage({ sport: 3 }, 0, 1)).flows[0]!.key;
-    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ key }))).toBe(1);
     expect(
-      await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ key: '02'.repeat(16) })),
-    ).toBe(0);
-    expect(await new Admins(cluster).ask('fw1', (it) => it.deleteFlows({ key: '02' }))).toBe(0);
+      await new Admins(cluster).ask('fw1', (it) => it.orderFlows({ query: { key } })),
+    ).toHaveProperty('flows', 1);
+    expect(
+      await new Admins(cluster).ask('fw1', (it) =>
+        it.orderFlows({ query: { key: '02'.repeat(16) } }),
+      ),
+    ).toHaveProperty('flows', 0);
+    expect(
+      await new Admins(cluster).ask('fw1', (it) => it.orderFlows({ query: { key: '02' } })),
+    ).toHaveProperty('flows', 0);
     await cluster.clock.advance(200);
     const { flows } = await adminOf(cluster, 'fw2').flowPage({}, 0, 100);
     expect(flows).toHaveLength(19);
@@ -66,7 +82,7 @@ describe('deleting flows', () => {
 
   it('is refused on a standby', async () => {
     const cluster = await clusterWithFlows();
-    await expect(adminOf(cluster, 'fw2').deleteFlows({})).rejects.toMatchObject({
+    await expect(adminOf(cluster, 'fw2').orderFlows({ query: {} })).rejects.toMatchObject({
       code: 'not-active',
     });
     expect(cluster.node('fw2').kernel.entries.size).toBe(20);
@@ -78,8 +94,10 @@ describe('marking flows', () => {
     const cluster = await clusterWithFlows();
     const before = (await adminOf(cluster, 'fw2').flowPage({ sport: 7 }, 0, 1)).flows[0];
     expect(
-      await new Admins(cluster).ask('fw1', (it) => it.markFlows({ sport: 7 }, 0xffff_ffff)),
-    ).toBe(1);
+      await new Admins(cluster).ask('fw1', (it) =>
+        it.orderFlows({ query: { sport: 7 }, mark: 0xffff_ffff }),
+      ),
+    ).toHaveProperty('flows', 1);
     await cluster.clock.advance(200);
     for (const id of ['fw1', 'fw2', 'fw3']) {
       const { flows } = await adminOf(cluster, id).flowPage({ mark: 0xffff_ffff }, 0, 100);
@@ -93,9 +111,9 @@ describe('marking flows', () => {
     const cluster = await clusterWithFlows();
     cluster.node('fw1').kernel.refuses = (verb, flow) =>
       verb === 'mark' ? (flow.originalL4 >>> 16 === 1 ? 2 : 1) : 0;
-    await expect(new Admins(cluster).ask('fw1', (it) => it.markFlows({}, 5))).rejects.toMatchObject(
-      { code: 'incomplete' },
-    );
+    await expect(
+      new Admins(cluster).ask('fw1', (it) => it.orderFlows({ query: {}, mark: 5 })),
+    ).rejects.toMatchObject({ code: 'incomplete' });
     await cluster.clock.advance(200);
     expect((await adminOf(cluster, 'fw2').flowPage({ mark: 5 }, 0, 100)).flows).toEqual([]);
     expect((await adminOf(cluster, 'fw2').flowPage({}, 0, 100)).flows).toHaveLength(20);
@@ -103,7 +121,7 @@ describe('marking flows', () => {
 
   it('is refused on a standby', async () => {
     const cluster = await clusterWithFlows();
-    await expect(adminOf(cluster, 'fw2').markFlows({}, 5)).rejects.toMatchObject({
+    await expect(adminOf(cluster, 'fw2').orderFlows({ query: {}, mark: 5 })).rejects.toMatchObject({
       code: 'not-active',
     });
   });

@@ -246,9 +246,9 @@ describe('between two commits', () => {
     const deleted = new Admin(
       { vrrpMode: 'follow', transferTimeoutMs: 1_000 },
       fw1.replicator,
-    ).deleteFlows({});
+    ).orderFlows({ query: {} });
     await clock.advance(50);
-    expect(await deleted).toBe(2);
+    expect(await deleted).toHaveProperty('flows', 2);
   });
 
   it('a member does not become ready without a flow whose event is unread', async () => {

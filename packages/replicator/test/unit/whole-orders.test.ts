@@ -218,8 +218,11 @@ describe('with two traffic groups, a delete', () => {
     const cluster = await twoGroups();
     const admins = new Admins(cluster);
     cluster.callDelaysMs.set('fw2', Infinity);
-    expect(await admins.ask('fw1', (it) => it.deleteFlows({ sport: 1 }))).toBe(1);
-    await expect(admins.ask('fw1', (it) => it.deleteFlows({}))).rejects.toMatchObject({
+    expect(await admins.ask('fw1', (it) => it.orderFlows({ query: { sport: 1 } }))).toHaveProperty(
+      'flows',
+      1,
+    );
+    await expect(admins.ask('fw1', (it) => it.orderFlows({ query: {} }))).rejects.toMatchObject({
       code: 'incomplete',
     });
   });

@@ -74,6 +74,6 @@ export class KernelPoll {
     const fields = { kind, node: this.#node, id: '', operations: new Uint8Array() };
     const { hasFlows, savedWallMs } = this.#own();
     const message = encodePeerMessage({ ...fields, isInSync: hasFlows, sequence: savedWallMs });
-    this.#context.consensus.sendDirect?.(to, message);
+    this.#context.consensus.sendDirect(to, message);
   }
 }

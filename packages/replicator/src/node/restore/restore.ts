@@ -258,7 +258,7 @@ export class Restore {
       this.#enter('none');
       await this.#until(() => this.#isConfirmed || this.poll.holder === undefined);
       if (this.#isConfirmed) return false;
-      await this.#disk.checkClock?.();
+      await this.#disk.checkClock();
     }
     const refused = this.#stored.refusal;
     if (refused !== null) this.#report(refused);
@@ -278,7 +278,7 @@ export class Restore {
       logged = reason;
       this.poll.ask();
       await pause(clock, machinePollMs);
-      if (refusal?.outcome === 'clock') await this.#disk.checkClock?.();
+      if (refusal?.outcome === 'clock') await this.#disk.checkClock();
     }
   }
 

@@ -3,7 +3,7 @@ import { CommandKind } from '../../log/command.ts';
 import type { NodeEvent } from '../../log/event-log.ts';
 import { proposeRequest } from '../../log/propose-request.ts';
 import type { Backup, BackupInfo, MemberChange } from '../../ports.ts';
-import { pause, until } from '../../tasks.ts';
+import { pause } from '../../tasks.ts';
 import { completeReport } from '../checks/verify-report.ts';
 import { quorumText } from '../health/facts/quorum.ts';
 import { failoversOf } from '../health/failover-history.ts';
@@ -54,7 +54,6 @@ interface AdminSources extends HealthSources, Pick<DrillDependencies, 'watchTraf
 const readRetryMs = 50;
 /** By then each member has reported the flows that it counted for a verification. */
 const reportMs = 600;
-const electionMs = 1_400;
 
 /** What people may ask of a running node and have it do. */
 export class Admin implements AdminPort {
@@ -103,14 +102,6 @@ export class Admin implements AdminPort {
     return this.board.status();
   }
 
-  /** Resolves when there is a quorum, or after the time of an election. */
-  async waitForElection(): Promise<void> {
-    const { dependencies, parts } = this.#node;
-    await until(dependencies.clock, () => parts.consensus.status().quorum, {
-      timeoutMs: electionMs,
-    });
-  }
-
   waitForNewFlows(isLocal: boolean): Promise<void> {
     return this.#newestFlows.wait(isLocal);
   }
@@ -129,14 +120,6 @@ export class Admin implements AdminPort {
 
   orderFlows(order: FlowOrder, by?: string): Promise<FlowOrderResult> {
     return this.#orders.run(order, by ?? null);
-  }
-
-  async deleteFlows(query: FlowQuery): Promise<number> {
-    return (await this.orderFlows({ query })).flows;
-  }
-
-  async markFlows(query: FlowQuery, mark: number): Promise<number> {
-    return (await this.orderFlows({ query, mark })).flows;
   }
 
   async limitFlows(flowsMax: number): Promise<void> {

@@ -83,7 +83,7 @@ export class ProofAnswers {
     if (isChanged || flows.some(isLacking)) this.#dependencies.onDifference();
     operations[0] = isWritten ? this.#state(sequence, isChanged) : StandbyState.refusing;
     const answer = { kind: PeerMessageKind.proofAnswer, node: this.#node, id, sequence };
-    consensus.sendDirect?.(node, encodeProofMessage({ ...answer, operations }));
+    consensus.sendDirect(node, encodeProofMessage({ ...answer, operations }));
   }
 
   async #hasChangedEntries(): Promise<boolean> {

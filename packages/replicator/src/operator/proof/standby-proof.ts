@@ -141,7 +141,7 @@ export class StandbyProof {
         if (leftMs <= 0) resolve(null);
         else
           cancel = clock.setTimer(
-            consensus.sendDirect?.(this.#standby, bytes) ? leftMs : pauseMsMax,
+            consensus.sendDirect(this.#standby, bytes) ? leftMs : pauseMsMax,
             send,
           );
       };

@@ -152,7 +152,7 @@ export class AsymmetryProbe {
     const flows = await this.#sample.take().finally(() => this.#asking.delete(node));
     if (flows.length === 0 || !this.#isSettled()) return;
     const sample = { node: this.#options.node, id, operations: packFlows(flows) };
-    consensus.sendDirect?.(node, encodePeerMessage({ kind: PeerMessageKind.sample, ...sample }));
+    consensus.sendDirect(node, encodePeerMessage({ kind: PeerMessageKind.sample, ...sample }));
   }
 
   /** The kernel looks among the tuples of both directions. */
@@ -213,7 +213,7 @@ export class AsymmetryProbe {
     this.#wasAsked = false;
     this.#undelivered = undefined;
     if (!isStandby()) return wasAsked;
-    const packets = kernel.undeliveredPackets?.() ?? 0;
+    const packets = kernel.undeliveredPackets();
     this.#undelivered = Math.max(packets, before ?? packets);
     return packets > (before ?? packets);
   }
@@ -224,7 +224,7 @@ export class AsymmetryProbe {
     const kind = PeerMessageKind.sampleRequest;
     const request = encodePeerMessage({ kind, node, id: '', operations: new Uint8Array(0) });
     for (const member of state.members()) {
-      if (member.id !== node && !isWitness(member)) consensus.sendDirect?.(member.id, request);
+      if (member.id !== node && !isWitness(member)) consensus.sendDirect(member.id, request);
     }
   }
 

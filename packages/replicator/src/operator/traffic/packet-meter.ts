@@ -53,7 +53,7 @@ export class PacketMeter {
     this.#hadVips = hasVips();
     const elapsedMs = nowMs - this.#countedAtMs;
     if (elapsedMs < intervalMs || nowMs < this.#strayUntilMs) return;
-    const packets = kernel.forwardedPackets?.() ?? 0;
+    const packets = kernel.forwardedPackets();
     const added = Math.max(0, packets - (this.#packets ?? packets));
     this.#packets = packets;
     this.#countedAtMs = nowMs;

@@ -234,8 +234,6 @@ export interface DrillReport {
 /** What the admin API needs of a running node. What it refuses it rejects with a `RefusalError`. */
 export interface AdminPort {
   status(): NodeStatus;
-  /** While leadership moves, `status` shows no quorum for a moment. Wait for this before you report it. */
-  waitForElection?(): Promise<void>;
   /** Flows page by page, at most `pageSize` at a time, so that a long list never holds the loop. */
   flows(query: FlowQuery, pageSize: number): AsyncIterable<readonly FlowView[]>;
   /**
@@ -250,13 +248,11 @@ export interface AdminPort {
     signal?: AbortSignal,
   ): Promise<FlowPage>;
   /** Resolves when a listing has the replicated flows that are open now. It gives up after a second, and sooner for a local read. */
-  waitForNewFlows?(isLocal: boolean): Promise<void>;
+  waitForNewFlows(isLocal: boolean): Promise<void>;
   /** Whether listings read the kernel: this firewall forwards, and the table cannot follow it. */
-  listsKernel?(): boolean;
-  /** `deleteFlows` or `markFlows` with the whole result. @param by the author, for the timeline */
-  orderFlows?(order: FlowOrder, by?: string): Promise<FlowOrderResult>;
-  /** Ends all flows that match; resolves with how many. Rejects with an `RefusalError`. */
-  deleteFlows(query: FlowQuery): Promise<number>;
+  listsKernel(): boolean;
+  /** Deletes the flows that match, or sets their mark. Rejects with a `RefusalError`. @param by the author, for the timeline */
+  orderFlows(order: FlowOrder, by?: string): Promise<FlowOrderResult>;
   /**
    * Sets how many flows the table may hold, on all members (rule T3); those that are in it stay. Resolves when it holds on
    * this node. Rejects with an `RefusalError`.
@@ -264,8 +260,6 @@ export interface AdminPort {
    * @param flowsMax From 1 to 100,000,000.
    */
   limitFlows(flowsMax: number): Promise<void>;
-  /** Sets the mark of all flows that match; resolves with how many. Rejects with an `RefusalError`. */
-  markFlows(query: FlowQuery, mark: number): Promise<number>;
   /** Resolves when this node shows everything that was committed before the call. Rejects with an `RefusalError`. */
   barrier(): Promise<void>;
   /** All expectations of the replicated flows; they are few and short-lived. */
@@ -273,7 +267,7 @@ export interface AdminPort {
   /** Newest last, bounded. */
   activations(): readonly ActivationView[];
   /** Those of the activations that changed the active node, newest last. */
-  failovers?(): readonly Failover[];
+  failovers(): readonly Failover[];
   /**
    * Moves leadership and, where VRRP follows, the virtual addresses, once the target is level. With a traffic group only that moves, and
    * leadership only with the first one (rule A5). Rejects with an `RefusalError`.

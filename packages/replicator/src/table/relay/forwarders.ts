@@ -38,7 +38,7 @@ export class Forwarders {
       epoch,
       sequence: verdict,
     };
-    consensus.sendDirect?.(node, encodePeerMessage({ ...report, operations: packFlows([]) }));
+    consensus.sendDirect(node, encodePeerMessage({ ...report, operations: packFlows([]) }));
   }
 
   onReport({ node, sequence: verdict }: PeerMessage): void {

@@ -60,7 +60,7 @@ export class Forwarding {
     }
     if (nowMs < this.#strayUntilMs || nowMs - this.#countedAtMs < countAgeMs) return;
     const before = this.#packets;
-    this.#packets = isMasterBeside(group) ? undefined : kernel.forwardedPackets?.();
+    this.#packets = isMasterBeside(group) ? undefined : kernel.forwardedPackets();
     this.#countedAtMs = nowMs;
     if (before !== undefined && (this.#packets ?? before) !== before) this.notePacket();
   }

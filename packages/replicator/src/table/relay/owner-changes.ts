@@ -111,7 +111,7 @@ export class OwnerChanges {
     const { consensus, group, options } = this.#context;
     const header = { kind: PeerMessageKind.ownerChanges, id: '', group, node: options.node };
     if (this.#active !== null && this.#writer.count > 0)
-      consensus.sendDirect?.(
+      consensus.sendDirect(
         this.#active,
         encodePeerMessage({ ...header, operations: this.#writer.finish() }),
       );
