@@ -120,7 +120,7 @@ export class TrafficGroup {
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
     this.#revokedExpiry = new RevokedExpiry(this.parts);
-    this.#revokedHandOver = new RevokedHandOver({ ...this.parts, questions: context.questions });
+    this.#revokedHandOver = new RevokedHandOver({ ...this.parts, calls: context.calls });
     this.reach = this.#makeReach();
     this.#effects = this.#makeEffects();
     this.beacons = new Beacons({ node: options.node, group: name }, context, () => this.#beacon());

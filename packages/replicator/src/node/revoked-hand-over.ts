@@ -1,7 +1,7 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
-import { pack, unpack } from 'msgpackr';
+import type { PeerCalls } from '../calls/peer-calls.ts';
+import { formats, type Topic } from '../calls/topic.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
-import type { Questions } from '../log/questions.ts';
 import { Reason } from '../path/plan-facts.ts';
 import { activeOf } from '../role/state.ts';
 import type { CaptureParts } from '../table/capture/capture.ts';
@@ -9,18 +9,19 @@ import { commitCaptured } from '../table/capture/settle.ts';
 import { TimeSlice } from '../table/resync/time-slice.ts';
 import { pause, until } from '../tasks.ts';
 
-type Context = CaptureParts & { readonly questions: Questions };
+type Context = CaptureParts & { readonly calls: PeerCalls };
 
-/** The rows, and a log index at which each was still that of a deleted connection. */
-type Request = [index: number, rows: Uint8Array];
+/** The packed rows in base64, and a log index at which each was still that of a deleted connection. */
+type Request = [index: number, rows: string];
 
 /** A standby that is drained or barred does not become ready. */
 const readyMs = 10_000;
 /** By then the active node has logged its pending records, which show the next connections of these tuples. */
 const recordsMs = 2_000;
 const commitMs = 3_000;
+const answerMs = 10_000;
 const retryMs = 1_000;
-/** The active node refuses until its first resync has ended. */
+/** The active node has no answer until its first resync has ended. Release 0.5.0 never has one. */
 const triesMax = 60;
 const pageRows = 250;
 const sliceMs = 2;
@@ -31,15 +32,17 @@ const sliceMs = 2;
  */
 export class RevokedHandOver {
   readonly #context: Context;
-  readonly #topic: string;
+  readonly #topic: Topic<Request, number>;
   readonly #row = new FlowRecord();
 
   constructor(context: Context) {
     this.#context = context;
-    this.#topic = `revoked ${context.group}`;
-    context.questions.serve(this.#topic, async (body) =>
-      Uint8Array.of(Number(await this.#delete(unpack(body) as Request))),
-    );
+    this.#topic = {
+      name: `revoked-${context.group}`,
+      request: formats.json(),
+      answer: formats.number,
+    };
+    context.calls.serve(this.#topic, (request) => this.#delete(request));
   }
 
   /** The active node, if this node is its standby and has a quorum. */
@@ -79,26 +82,25 @@ export class RevokedHandOver {
 
   /** @returns whether the active node has deleted them all */
   async #askAll(active: string, isOver: () => boolean): Promise<boolean> {
-    const { clock } = this.#context;
     for (let tries = 0; tries < triesMax && !isOver(); tries += 1) {
-      const outcome = await this.#askOnce(active, isOver);
-      if (outcome !== 'incomplete') return outcome === 'done';
-      await pause(clock, retryMs);
+      if (await this.#askOnce(active, isOver)) return true;
+      await pause(this.#context.clock, retryMs);
     }
     return false;
   }
 
-  /** @returns `silent` if the active node does not answer, as a release before 0.6.0 */
-  async #askOnce(active: string, isOver: () => boolean): Promise<'done' | 'incomplete' | 'silent'> {
-    const { questions } = this.#context;
+  async #askOnce(active: string, isOver: () => boolean): Promise<boolean> {
+    const { calls, clock, appliedIndex } = this.#context;
     for await (const { index, rows } of this.#pages()) {
-      if (isOver()) return 'incomplete';
-      const request: Request = [index, packFlows(rows)];
-      const answer = (await questions.ask([active], this.#topic, pack(request))).get(active);
-      if (answer === undefined) return 'silent';
-      if (answer[0] !== 1) return 'incomplete';
+      if (isOver()) return false;
+      const request: Request = [index, Buffer.from(packFlows(rows)).toString('base64')];
+      const deletedAt = await calls.ask(active, this.#topic, request, { timeoutMs: answerMs });
+      if (deletedAt === null) return false;
+      // The answer can overtake the log. Without their keys, the rows that are still here would enter the kernel.
+      if (!(await until(clock, () => appliedIndex() >= deletedAt, { timeoutMs: commitMs })))
+        return false;
     }
-    return 'done';
+    return true;
   }
 
   async #countRows(): Promise<number> {
@@ -125,12 +127,16 @@ export class RevokedHandOver {
     if (page.rows.length > 0) yield page;
   }
 
-  /** On the active node. A row that has changed since the request may be of the tuple's next connection. @returns whether none is left */
-  async #delete([index, rows]: Request): Promise<boolean> {
+  /**
+   * On the active node. A row that has changed since the request may be of the tuple's next connection.
+   *
+   * @returns a log index at which none of the rows is left, if there is one
+   */
+  async #delete([index, rows]: Request): Promise<number | undefined> {
     const { table, kernel, capture, domain, revoked, logger, hasGap } = this.#context;
-    if (!capture.running || hasGap()) return false;
-    if (!(await commitCaptured(this.#context, commitMs)) || !capture.running) return false;
-    const flows = unpackFlows(rows).filter((it) => table.find(it) >= 0);
+    if (!capture.running || hasGap()) return undefined;
+    if (!(await commitCaptured(this.#context, commitMs)) || !capture.running) return undefined;
+    const flows = unpackFlows(Buffer.from(rows, 'base64')).filter((it) => table.find(it) >= 0);
     const isUnchanged = (flow: FlowFields): boolean =>
       table.localIndex(table.find(flow)) <= index && !capture.isPending(flow);
     const due = flows.filter(isUnchanged);
@@ -145,6 +151,9 @@ export class RevokedHandOver {
         { flows: deleted.length },
         'Deleted flows that another firewall had deleted without a quorum',
       );
-    return (await commitCaptured(this.#context, commitMs)) && deleted.length === flows.length;
+    const isCommitted = await commitCaptured(this.#context, commitMs);
+    return isCommitted && deleted.length === flows.length
+      ? this.#context.appliedIndex()
+      : undefined;
   }
 }
