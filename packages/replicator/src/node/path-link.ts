@@ -98,6 +98,8 @@ export class PathLink {
       others.filter(({ ready }) => ready).map(({ id }) => id),
     );
     const reachesAll = standbys.every((id) => peers.includes(id) && this.#reached.has(id));
+    // At level 0 the cluster is new, and a standby may have yet to announce itself.
+    const knowsAll = state.featureLevel > 0;
     return {
       number: memberNumberOf(node, firewalls),
       firewalls: firewalls.length,
@@ -107,7 +109,7 @@ export class PathLink {
       hasQuorum: quorum,
       isInSync: this.#groups.every(({ isReady }) => isReady),
       needsLog: standbys.some((id) => peers.includes(id) && !this.#reached.has(id)),
-      commitsRarely: reachesAll && !isRouted,
+      commitsRarely: knowsAll && reachesAll && !isRouted,
       timeouts: this.#groups[0]!.applier.hold.timeouts,
       groups: this.#groups.map((group) => group.pathSettings),
     };
