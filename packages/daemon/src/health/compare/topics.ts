@@ -5,9 +5,9 @@ export const memberProfile: Topic<void, ReturnType<typeof decodeProfile>> = {
   name: 'profile',
   request: formats.none,
   answer: {
-    encode: ({ profile, ...rest }) => {
+    encode: (answer) => {
       const methods = { method: profileMethod, methodMax: profileMethod };
-      return JSON.stringify({ profile: { ...profile, ...methods }, ...rest });
+      return JSON.stringify({ ...answer, profile: { ...answer?.profile, ...methods } });
     },
     decode: decodeProfile,
   },
