@@ -14,6 +14,7 @@ import {
   type FilterOptions,
   type GroupOptions,
   hooksDefaults,
+  type Mover,
   policyOf,
   type ReplicationOptions,
   type ReplicatorOptions,
@@ -311,4 +312,12 @@ export function adminApiOptions(
     tokensFile,
     dashboardFiles,
   };
+}
+
+/** What moves the traffic in a drill. */
+export function moverOf({ vrrp, failover, routing, steering, replication }: DaemonConfig): Mover {
+  if (steering || replication?.asymmetric) return 'free';
+  if (failover) return 'hook';
+  if (!vrrp) return 'free';
+  return routing ? 'routes' : 'vrrp';
 }

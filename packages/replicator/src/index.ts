@@ -23,12 +23,16 @@ export { ReplicatorCounters } from './metrics.ts';
 export type { GroupPorts } from './node/dependencies.ts';
 export { Replicator, Witness, type WitnessOptions } from './node/replicator.ts';
 export { Admin, type AdminOptions } from './operator/admin/admin.ts';
-export type { FlowProbe, MoveState, TrafficWatch } from './operator/admin/drill.ts';
 export { explainLimits } from './operator/admin/explainer.ts';
 export { HealthWatch } from './operator/admin/health-watch.ts';
 export { SharedLog } from './operator/admin/shared-log.ts';
 export type { Comparison } from './operator/admin/status-board.ts';
 export { TokenLog } from './operator/admin/token-log.ts';
+export type { FlowProbe } from './operator/drill/drill.ts';
+export type { Mover } from './operator/drill/judgement.ts';
+export type { SessionCounter } from './operator/drill/port.ts';
+export { noCounts, type SessionCounts } from './operator/drill/session-history.ts';
+export { TrafficJudge } from './operator/drill/traffic-judge.ts';
 export { forwardingStandbys } from './operator/health/facts/traffic.ts';
 export { alarmKey } from './operator/health/judge/alarms.ts';
 export { healthOf } from './operator/health/judge/judge.ts';
@@ -47,7 +51,6 @@ export {
 } from './operator/views/reasons.ts';
 export type * from './operator/views/status.ts';
 export * from './options.ts';
-export { isEstablishedTcp } from './path/hold.ts';
 export * from './ports.ts';
 export type {
   Link,
@@ -61,4 +64,3 @@ export type {
 } from './reach/network.ts';
 export { policyOf } from './role/modes/policies.ts';
 export { TrackAge } from './role/rank.ts';
-export { Turns } from './tasks.ts';

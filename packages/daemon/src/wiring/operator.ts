@@ -6,6 +6,7 @@ import {
   HealthWatch,
   type MasterStore,
   TokenLog,
+  TrafficJudge,
 } from '@raftwall/replicator';
 import type { TcpTransport } from 'raft-ts';
 import { readTokensText } from '../config/named-files.ts';
@@ -18,11 +19,11 @@ import { thisHost } from '../health/host/host.ts';
 import { HostHealth } from '../health/host/host-health.ts';
 import { RefusedPeers } from '../health/members/refused-peers.ts';
 import type { Host } from '../host/host.ts';
+import { NftSessionCounter } from '../kernel/session-counter.ts';
+import { UdpProbe, udpProbeDefaults } from '../kernel/udp-probe.ts';
 import { BugReport } from '../operator/bug-report.ts';
-import { TrafficJudge } from '../operator/drill/traffic-judge.ts';
 import { Trial } from '../operator/trial.ts';
-import { UdpProbe, udpProbeDefaults } from '../operator/udp-probe.ts';
-import { adminApiOptions, adminOptions } from '../part-options.ts';
+import { adminApiOptions, adminOptions, moverOf } from '../part-options.ts';
 import { pkiOptions } from '../pki/credentials.ts';
 import { Enrollment } from '../pki/enrollment.ts';
 import type { RunningConfig } from '../settings/running-config.ts';
@@ -139,6 +140,21 @@ export class OperatorParts {
     });
   }
 
+  /** A witness forwards no traffic, and has none. */
+  #makeJudge(): TrafficJudge | undefined {
+    const kernel = this.#host?.kernel;
+    if (kernel === undefined) return undefined;
+    return new TrafficJudge({
+      member: this.#member,
+      mover: () => moverOf(this.#wiring.config()),
+      kernel: {
+        scan: (visit) => kernel.scan(visit),
+        newCounter: async () => new NftSessionCounter(await kernel.hooks()),
+        newLookup: () => kernel.newLookup(),
+      },
+    });
+  }
+
   #makeAdmin({ tcp, shared, running, master }: ClusterParts, share: LoopShare): Admin {
     const { certificates, config, joinGate, logger, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
@@ -164,8 +180,7 @@ export class OperatorParts {
     });
     this.comparison = comparison;
     stops.push(() => comparison.stop());
-    const kernel = this.#host?.kernel;
-    const judge = kernel && new TrafficJudge({ config, kernel, logger, member });
+    const judge = this.#makeJudge();
     stops.push(async () => judge?.stop());
     const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
       comparison,

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { committedFlows } from '../../../replicator/src/operator/admin/newest-flows.ts';
 import { orderResult, orderStep } from '../../../replicator/src/operator/admin/order-relay.ts';
+import { drillCounters } from '../../../replicator/src/operator/drill/counter-service.ts';
 import { decodePeerMessage } from '../../../replicator/src/table/relay/messages.ts';
 import { emptyProfile } from '../../src/health/compare/profile.ts';
 import { listingDocument, memberProfile } from '../../src/health/compare/topics.ts';
 import { reportFile } from '../../src/operator/bug-report.ts';
-import { drillCounters } from '../../src/operator/drill/counter-service.ts';
 import { trialCost } from '../../src/operator/trial.ts';
 import { setClock } from '../../src/sets/cluster-clock.ts';
 import { diskSummary, tablePage } from '../../src/sets/peer-disks.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { UdpProbe, udpProbeDefaults } from '../../src/operator/udp-probe.ts';
+import { UdpProbe, udpProbeDefaults } from '../../src/kernel/udp-probe.ts';
 
 const timeout = 30_000;
 vi.setConfig({ testTimeout: 60_000 });

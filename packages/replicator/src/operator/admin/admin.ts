@@ -5,6 +5,7 @@ import { proposeRequest } from '../../log/propose-request.ts';
 import type { Backup, BackupInfo, MemberChange } from '../../ports.ts';
 import { pause } from '../../tasks.ts';
 import { completeReport } from '../checks/verify-report.ts';
+import { Drill, type DrillDependencies, type FlowProbe, noProbe } from '../drill/drill.ts';
 import { quorumText } from '../health/facts/quorum.ts';
 import { failoversOf } from '../health/failover-history.ts';
 import type {
@@ -29,7 +30,6 @@ import type { Failover } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { ClusterOrders } from './cluster-orders.ts';
-import { Drill, type DrillDependencies, type FlowProbe, noProbe } from './drill.ts';
 import { Explainer } from './explainer.ts';
 import { FlowListing, nextIteration } from './flow-listing.ts';
 import { firstKernelCursor, KernelListing } from './kernel-listing.ts';

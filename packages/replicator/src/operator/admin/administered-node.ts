@@ -84,6 +84,7 @@ export interface AdministeredNode extends TableNode {
     readonly departure: { readonly isDrained: boolean };
     readonly firewall?: {
       readonly proof: ProofParts;
+      readonly hook?: { readonly isMoving: boolean } | null;
       readonly groups?: readonly AdministeredGroup[];
       readonly context?: { readonly steering: () => Steering | null };
     } | null;

@@ -1,5 +1,5 @@
 import { DRILL_TABLE } from '@raftwall/netlink/constants';
-import { block, forAny, type IpFamily } from '../../steering/nft-text.ts';
+import { block, forAny, type IpFamily } from '../steering/nft-text.ts';
 
 /**
  * The sets with counters. Each key begins with the conntrack id and the direction.

@@ -1,6 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { EntryLookup } from '../../kernel/entry-lookup.ts';
-import type { SessionCounter } from './session-counter.ts';
+import type { EntryLookup, SessionCounter } from './port.ts';
 import { noCounts, type SessionCounts, sides } from './session-history.ts';
 import type { SessionEntry } from './session-sample.ts';
 

@@ -1,12 +1,10 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
-import { type ConntrackEntry, formatAddress } from '@raftwall/netlink';
 import { AF_INET, Protocol } from '@raftwall/netlink/constants';
-import { isEstablishedTcp } from '@raftwall/replicator';
+import { formatAddress } from '../../flows/address.ts';
+import { isEstablishedTcp } from '../../path/hold.ts';
+import type { EntryScan, IdentifiedEntry } from './port.ts';
 import type { SessionCounts } from './session-history.ts';
 import type { LiveSession } from './watched-session.ts';
-
-/** Visits each conntrack entry. Only the kernel's own entries have the ids by which nftables counts. */
-export type EntryScan = (visit: (entry: ConntrackEntry) => void) => Promise<void>;
 
 /** The conntrack entry of a session in this kernel. */
 export interface SessionEntry {
@@ -68,7 +66,7 @@ export async function entriesOf(
   return keys.map((key) => entries.get(key) ?? null);
 }
 
-function copyOf(entry: ConntrackEntry): SessionEntry {
+function copyOf(entry: IdentifiedEntry): SessionEntry {
   const flow = new FlowRecord();
   flow.copyFrom(entry);
   return { id: entry.id, flow };

@@ -1,18 +1,16 @@
-import { formats, type PeerCalls, type Topic, Turns } from '@raftwall/replicator';
-import type { EntryLookup } from '../../kernel/entry-lookup.ts';
-import { messageOf } from '../../runtime/failure-text.ts';
-import type { Logger } from '../../runtime/logger.ts';
+import type { PeerCalls } from '../../calls/peer-calls.ts';
+import { formats, type Topic } from '../../calls/topic.ts';
+import type { NodeContext } from '../../log/node-context.ts';
+import { Turns } from '../../tasks.ts';
 import { FollowedSessions } from './followed-sessions.ts';
-import type { SessionCounter } from './session-counter.ts';
+import type { DrillKernel, EntryLookup, SessionCounter } from './port.ts';
 import type { SessionCounts } from './session-history.ts';
-import { type EntryScan, entriesOf, type SessionEntry } from './session-sample.ts';
+import { entriesOf, type SessionEntry } from './session-sample.ts';
+import { reasonOf } from './session-watch.ts';
 
-export interface CounterServiceDependencies {
+export interface CounterServiceDependencies extends Pick<NodeContext, 'clock' | 'logger'> {
   readonly calls: PeerCalls;
-  readonly logger: Pick<Logger, 'warn'>;
-  readonly newCounter: () => Promise<SessionCounter>;
-  readonly newLookup: () => EntryLookup;
-  readonly scan: EntryScan;
+  readonly kernel: DrillKernel;
 }
 
 type Request =
@@ -29,7 +27,7 @@ interface Lease {
   readonly drill: string;
   readonly counter: SessionCounter;
   readonly lookup: EntryLookup;
-  readonly timer: NodeJS.Timeout;
+  cancelExpiry: () => void;
   sessions: FollowedSessions | null;
 }
 
@@ -53,7 +51,7 @@ export class CounterService {
   constructor(dependencies: CounterServiceDependencies) {
     this.#dependencies = dependencies;
     dependencies.calls.serve(drillCounters, (request) =>
-      this.#answer(request).catch((error) => ({ error: messageOf(error) })),
+      this.#answer(request).catch((error) => ({ error: reasonOf(error) })),
     );
   }
 
@@ -70,16 +68,18 @@ export class CounterService {
 
   /** Takes or renews the lease. @throws {Error} If another drill has it. */
   use<T>(drill: string, work: (lease: Lease) => Promise<T>): Promise<T> {
+    const { clock, kernel } = this.#dependencies;
     return this.#turns.take(async () => {
       this.#lease ??= {
         drill,
-        counter: await this.#dependencies.newCounter(),
-        lookup: this.#dependencies.newLookup(),
-        timer: setTimeout(() => void this.end(drill), leaseMs).unref(),
+        counter: await kernel.newCounter(),
+        lookup: kernel.newLookup(),
+        cancelExpiry: () => undefined,
         sessions: null,
       };
       if (this.#lease.drill !== drill) throw new Error('another drill is running there');
-      this.#lease.timer.refresh();
+      this.#lease.cancelExpiry();
+      this.#lease.cancelExpiry = clock.setTimer(leaseMs, () => void this.end(drill));
       return await work(this.#lease);
     });
   }
@@ -105,10 +105,13 @@ export class CounterService {
       const lease = this.#lease;
       if (lease === null || (drill ?? lease.drill) !== lease.drill) return;
       this.#lease = null;
-      clearTimeout(lease.timer);
+      lease.cancelExpiry();
       await lease.lookup.stop();
       await lease.counter.remove().catch((error) => {
-        this.#dependencies.logger.warn(`Could not remove a drill's counters: ${messageOf(error)}`);
+        this.#dependencies.logger.warn(
+          {},
+          `Could not remove a drill's counters: ${reasonOf(error)}`,
+        );
       });
     });
   }
@@ -116,7 +119,10 @@ export class CounterService {
   async #answer(request: Request & { readonly drill: string }): Promise<Answer> {
     switch (request.verb) {
       case 'watch':
-        await this.watch(request.drill, await entriesOf(request.keys, this.#dependencies.scan));
+        await this.watch(
+          request.drill,
+          await entriesOf(request.keys, this.#dependencies.kernel.scan),
+        );
         return {};
       case 'read':
         return { counts: await this.read(request.drill) };

@@ -1,22 +1,19 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { FlowFields } from '@raftwall/flow-table';
-import type { Replicator, TrafficWatch, Witness } from '@raftwall/replicator';
-import type { DaemonConfig } from '../../config/options.ts';
-import type { HostKernel } from '../../kernel/host-kernel.ts';
-import type { Logger } from '../../runtime/logger.ts';
+import { pause } from '../../tasks.ts';
+import type { AdministeredNode } from '../admin/administered-node.ts';
 import { CounterService } from './counter-service.ts';
+import type { TrafficWatch } from './drill.ts';
 import type { Mover } from './judgement.ts';
-import { SessionCounter } from './session-counter.ts';
-import { chooseSessions, type EntryScan, type SampledSession } from './session-sample.ts';
+import type { DrillKernel } from './port.ts';
+import { chooseSessions, type SampledSession } from './session-sample.ts';
 import { countingFailure, SessionWatch } from './session-watch.ts';
 import { untested } from './traffic-report.ts';
 
 export interface TrafficJudgeDependencies {
-  readonly config: () => DaemonConfig;
-  readonly kernel: HostKernel;
-  readonly logger: Logger;
-  readonly member: Replicator | Witness;
+  readonly kernel: DrillKernel;
+  readonly member: AdministeredNode;
+  readonly mover: () => Mover;
 }
 
 const sampleMs = 2_200;
@@ -25,23 +22,20 @@ const sampleMs = 2_200;
 export class TrafficJudge {
   readonly #dependencies: TrafficJudgeDependencies;
   readonly #counters: CounterService;
-  readonly #scan: EntryScan = (visit) => this.#dependencies.kernel.scan(visit);
 
   constructor(dependencies: TrafficJudgeDependencies) {
-    const { member, kernel, logger } = dependencies;
+    const { member, kernel } = dependencies;
     this.#dependencies = dependencies;
     this.#counters = new CounterService({
+      ...member.dependencies,
       calls: member.parts.calls,
-      logger,
-      newCounter: async () => new SessionCounter(await kernel.hooks()),
-      newLookup: () => kernel.newLookup(),
-      scan: this.#scan,
+      kernel,
     });
   }
 
   async watch(target: string, group: string): Promise<TrafficWatch> {
     const drill = randomUUID();
-    const node = this.#dependencies.config().node.id;
+    const { node } = this.#dependencies.member.options;
     let reason = `There was no traffic to judge by: ${node} forwarded no replicated session in both directions. Keep one busy, and repeat the drill.`;
     try {
       const sessions = await this.#sample(drill, group);
@@ -63,11 +57,11 @@ export class TrafficJudge {
   async #sample(drill: string, group: string): Promise<SampledSession[]> {
     const { dependencies, selectors } = this.#dependencies.member;
     await this.#counters.use(drill, ({ counter }) => counter.sample());
-    await sleep(sampleMs);
+    await pause(dependencies.clock, sampleMs);
     const counts = await this.#counters.use(drill, ({ counter }) => counter.read());
     const shouldSurvive = (flow: FlowFields): boolean =>
       dependencies.table.find(flow) >= 0 && selectors.isIn(group, flow);
-    return await chooseSessions(counts, this.#scan, shouldSurvive);
+    return await chooseSessions(counts, this.#dependencies.kernel.scan, shouldSurvive);
   }
 
   async #watch(
@@ -75,13 +69,13 @@ export class TrafficJudge {
     target: string,
     sessions: readonly SampledSession[],
   ): Promise<TrafficWatch> {
-    const { config, member } = this.#dependencies;
+    const { member, mover } = this.#dependencies;
     const counters = this.#counters;
     const keys = sessions.map(({ key }) => key);
     await counters.watch(drill, sessions);
     const started = counters.ask(target, drill, { verb: 'watch', keys });
     await started.catch(() => 'is thrown by the first reading');
-    const scene = { origin: config().node.id, target, mover: moverOf(config()) };
+    const scene = { origin: member.options.node, target, mover: mover() };
     const watch = new SessionWatch(scene, sessions, {
       read: (firewall) =>
         firewall === 'origin'
@@ -90,9 +84,9 @@ export class TrafficJudge {
       isHookRunning: () => member.parts.firewall?.hook?.isMoving ?? false,
       pathFailure: () =>
         member.parts.firewall?.groups
-          .flatMap(({ reach }) => reach?.statusOf(target)?.findings ?? [])
+          ?.flatMap(({ reach }) => reach?.statusOf(target)?.findings ?? [])
           .find(({ state }) => state === 'fails')?.message,
-      sleep,
+      sleep: (ms) => pause(member.dependencies.clock, ms),
       close: async () => {
         await Promise.allSettled([
           counters.end(drill),
@@ -103,11 +97,4 @@ export class TrafficJudge {
     await watch.takeBaseline();
     return watch;
   }
-}
-
-function moverOf({ vrrp, failover, routing, steering, replication }: DaemonConfig): Mover {
-  if (steering || replication?.asymmetric) return 'free';
-  if (failover) return 'hook';
-  if (!vrrp) return 'free';
-  return routing ? 'routes' : 'vrrp';
 }

@@ -1,15 +1,19 @@
 import { deleteTable } from '@raftwall/netlink';
 import { DRILL_TABLE, NFT_FAMILIES } from '@raftwall/netlink/constants';
 import { countedElements, listLinks } from '@raftwall/netlink/internal';
-import type { KernelHooks } from '@raftwall/replicator';
-import { inSlices } from '../../runtime/pacing.ts';
-import { runTool } from '../../runtime/tool-output.ts';
-import type { IpFamily } from '../../steering/nft-text.ts';
+import {
+  type KernelHooks,
+  noCounts,
+  type SessionCounter,
+  type SessionCounts,
+} from '@raftwall/replicator';
+import { inSlices } from '../runtime/pacing.ts';
+import { runTool } from '../runtime/tool-output.ts';
+import type { IpFamily } from '../steering/nft-text.ts';
 import { countedSets, countingTable, watchAlso, watchOnly, watchSample } from './counting-rules.ts';
-import { noCounts, type SessionCounts } from './session-history.ts';
 
-/** Counts the packets of some sessions in this kernel, by conntrack id. It needs no `nf_conntrack_acct`. */
-export class SessionCounter {
+/** Counts with an nftables table of its own, so it needs no `nf_conntrack_acct`. */
+export class NftSessionCounter implements SessionCounter {
   readonly #families: IpFamily[] = [];
   readonly #names = new Map<number, string>();
   #isLoaded = false;
@@ -19,22 +23,18 @@ export class SessionCounter {
     if (ipv6.tracks) this.#families.push('ip6');
   }
 
-  /** Counts some sessions of each interface. @throws {Error} If nft fails. */
   sample(): Promise<void> {
     return this.#load(watchSample);
   }
 
-  /** Counts these sessions instead. @throws {Error} If nft fails. */
   watch(ids: readonly number[]): Promise<void> {
     return this.#load((family) => watchOnly(family, ids));
   }
 
-  /** @throws {Error} If nft fails. */
   watchAlso(ids: readonly number[]): Promise<void> {
     return this.#load((family) => watchAlso(family, ids));
   }
 
-  /** A session without packets is absent. */
   async read(): Promise<ReadonlyMap<number, SessionCounts>> {
     const sessions = new Map<number, SessionCounts>();
     for (const family of this.#families) {

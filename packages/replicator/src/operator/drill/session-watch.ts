@@ -1,5 +1,5 @@
-import type { DrillTraffic, MoveState, TrafficWatch } from '@raftwall/replicator';
-import { messageOf } from '../../runtime/failure-text.ts';
+import type { DrillTraffic } from '../views/admin-port.ts';
+import type { MoveState, TrafficWatch } from './drill.ts';
 import { Judgement } from './judgement.ts';
 import type { SessionCounts } from './session-history.ts';
 import { type DrillScene, trafficReport, untested } from './traffic-report.ts';
@@ -116,5 +116,9 @@ export class SessionWatch implements TrafficWatch {
 }
 
 export function countingFailure(node: string, error: unknown): string {
-  return `${node} could not count the traffic: ${messageOf(error)}.`;
+  return `${node} could not count the traffic: ${reasonOf(error)}.`;
+}
+
+export function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

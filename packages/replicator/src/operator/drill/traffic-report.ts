@@ -1,4 +1,5 @@
-import { type DrillInterface, type DrillTraffic, listText } from '@raftwall/replicator';
+import { listText } from '../health/summary.ts';
+import type { DrillInterface, DrillTraffic } from '../views/admin-port.ts';
 import { type InterfaceFinding, isFault, type Mover } from './judgement.ts';
 
 export interface DrillScene {

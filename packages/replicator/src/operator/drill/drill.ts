@@ -1,12 +1,12 @@
 import { RefusalError } from '../../errors.ts';
 import { activeOf } from '../../role/state.ts';
 import { pause, until } from '../../tasks.ts';
+import type { AdministeredNode } from '../admin/administered-node.ts';
+import { throughLog } from '../admin/quorum.ts';
+import { type Switchover, unknownGroup } from '../admin/switchover.ts';
 import type { DrillMove, DrillReport, DrillRequest, DrillTraffic } from '../views/admin-port.ts';
 import type { NodeStatus } from '../views/status.ts';
-import type { AdministeredNode } from './administered-node.ts';
 import { MoveWatch } from './move-watch.ts';
-import { throughLog } from './quorum.ts';
-import { type Switchover, unknownGroup } from './switchover.ts';
 
 /** Sends the packets of a synthetic flow to a virtual address, and hears the answers. */
 export interface FlowProbe {
