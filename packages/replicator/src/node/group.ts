@@ -27,7 +27,7 @@ import {
 } from '../role/state.ts';
 import { initialState, step } from '../role/step.ts';
 import { Heartbeat } from '../table/capture/heartbeat.ts';
-import { settle } from '../table/capture/settle.ts';
+import { commitCaptured, settle } from '../table/capture/settle.ts';
 import type { Applier } from '../table/inject/applier.ts';
 import type { PeerMessage } from '../table/relay/messages.ts';
 import { Alarm, Tasks } from '../tasks.ts';
@@ -119,8 +119,13 @@ export class TrafficGroup {
     this.parts.reconciler.wasMaster = context.state.activations.mayHaveCarried(name, options.node);
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
-    this.#revokedExpiry = new RevokedExpiry(this.parts);
-    this.#revokedHandOver = new RevokedHandOver({ ...this.parts, calls: context.calls });
+    const revokedContext = {
+      ...this.parts,
+      calls: context.calls,
+      commitCaptured: (timeoutMs: number) => commitCaptured(this.parts, timeoutMs),
+    };
+    this.#revokedExpiry = new RevokedExpiry(revokedContext);
+    this.#revokedHandOver = new RevokedHandOver(revokedContext);
     this.reach = this.#makeReach();
     this.#effects = this.#makeEffects();
     this.beacons = new Beacons({ node: options.node, group: name }, context, () => this.#beacon());

@@ -1,21 +1,21 @@
 import { isWitness } from '../log/cluster-state.ts';
-import type { GroupParts } from './group-parts.ts';
+import type { RevokedContext } from './revoked-context.ts';
 
 /** A standby repeats a record for a minute at most, and its next resync reports the entry. */
 const keptMs = 120_000;
 
 /** Decides when the active node no longer needs a group's revoked keys. A standby hands them over. */
 export class RevokedExpiry {
-  readonly #parts: GroupParts;
+  readonly #context: RevokedContext;
   /** The last time at which a firewall may have missed a delete. */
   #incompleteAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: GroupParts) {
-    this.#parts = parts;
+  constructor(context: RevokedContext) {
+    this.#context = context;
   }
 
   check(): void {
-    const { revoked, clock } = this.#parts;
+    const { revoked, clock } = this.#context;
     if (revoked.size === 0) return;
     const nowMs = clock.nowMs();
     if (!this.#areAllInSync) this.#incompleteAtMs = nowMs;
@@ -23,7 +23,7 @@ export class RevokedExpiry {
   }
 
   get #areAllInSync(): boolean {
-    const { capture, consensus, state, options, hasGap } = this.#parts;
+    const { capture, consensus, state, options, hasGap } = this.#context;
     const { quorum, members } = consensus.status();
     const others = members.filter(({ id }) => id !== options.node && !isWitness(state.member(id)));
     const areReady = others.every(({ id, connected }) => connected && state.member(id)?.ready);

@@ -1,15 +1,11 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
-import type { PeerCalls } from '../calls/peer-calls.ts';
 import { formats, type Topic } from '../calls/topic.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import { Reason } from '../path/plan-facts.ts';
 import { activeOf } from '../role/state.ts';
-import type { CaptureParts } from '../table/capture/capture.ts';
-import { commitCaptured } from '../table/capture/settle.ts';
 import { TimeSlice } from '../table/resync/time-slice.ts';
 import { pause, until } from '../tasks.ts';
-
-type Context = CaptureParts & { readonly calls: PeerCalls };
+import type { RevokedContext } from './revoked-context.ts';
 
 /** The packed rows in base64, and a log index at which each was still that of a deleted connection. */
 type Request = [index: number, rows: string];
@@ -31,11 +27,11 @@ const sliceMs = 2;
  * so this node asks the active one to delete them. Then it forgets its revoked keys.
  */
 export class RevokedHandOver {
-  readonly #context: Context;
+  readonly #context: RevokedContext;
   readonly #topic: Topic<Request, number>;
   readonly #row = new FlowRecord();
 
-  constructor(context: Context) {
+  constructor(context: RevokedContext) {
     this.#context = context;
     this.#topic = {
       name: `revoked-${context.group}`,
@@ -135,7 +131,7 @@ export class RevokedHandOver {
   async #delete([index, rows]: Request): Promise<number | undefined> {
     const { table, kernel, capture, domain, revoked, logger, hasGap } = this.#context;
     if (!capture.running || hasGap()) return undefined;
-    if (!(await commitCaptured(this.#context, commitMs)) || !capture.running) return undefined;
+    if (!(await this.#context.commitCaptured(commitMs)) || !capture.running) return undefined;
     const flows = unpackFlows(Buffer.from(rows, 'base64')).filter((it) => table.find(it) >= 0);
     const isUnchanged = (flow: FlowFields): boolean =>
       table.localIndex(table.find(flow)) <= index && !capture.isPending(flow);
@@ -151,7 +147,7 @@ export class RevokedHandOver {
         { flows: deleted.length },
         'Deleted flows that another firewall had deleted without a quorum',
       );
-    const isCommitted = await commitCaptured(this.#context, commitMs);
+    const isCommitted = await this.#context.commitCaptured(commitMs);
     return isCommitted && deleted.length === flows.length
       ? this.#context.appliedIndex()
       : undefined;
