@@ -3,7 +3,6 @@ import { parseConfig } from '../../src/config/index.ts';
 import { MemberComparison } from '../../src/health/compare/member-comparison.ts';
 import { OwnProfile } from '../../src/health/compare/own-profile.ts';
 import { emptyProfile, type Profile } from '../../src/health/compare/profile.ts';
-import { memberProfile } from '../../src/health/compare/topics.ts';
 
 const { config } = parseConfig(`
 cluster: { name: edge, members: [{ id: w, address: "10.77.0.1:7650" }] }
@@ -99,7 +98,5 @@ it('a profile has the method and the basis that release 0.5.0 expects', async ()
   const own = new OwnProfile(null);
   const intended = { addresses: [], names: ['w'], revision: 0, sets: [], ignore: [] };
   await own.check(config, intended, false, { links: [], needsProtocols: false });
-  const answer = { profile: own.profile, digest: own.digest, wallClockMs: 0 };
-  const { profile } = JSON.parse(memberProfile.answer.encode(answer));
-  expect(profile).toMatchObject({ method: 2, methodMax: 2, basis: 'b0ad45ae7e244e65 2' });
+  expect(own.profile).toMatchObject({ method: 2, methodMax: 2, basis: 'b0ad45ae7e244e65 2' });
 });

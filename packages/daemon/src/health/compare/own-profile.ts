@@ -3,10 +3,15 @@ import { messageOf } from '../../runtime/failure-text.ts';
 import { FirewallProfile, type FirewallSources, type PeerNeeds } from './firewall-profile.ts';
 import { digestOf } from './listing.ts';
 import { type Intended, Normalizer } from './normalizer.ts';
-import { emptyProfile, type Profile, profileMethod } from './profile.ts';
+import { emptyProfile, type Profile } from './profile.ts';
 import { sharedSettings } from './shared-settings.ts';
 
 const clockStepMs = 250;
+/**
+ * The way in which profiles are made. Release 0.5.0 knows an earlier one too. It takes that one if a profile names no method, and
+ * compares only profiles whose basis ends with its own method.
+ */
+const method = 2;
 
 /** This member's profile, and the documents that the others may fetch. */
 export class OwnProfile {
@@ -62,14 +67,16 @@ export class OwnProfile {
     this.digest = digestOf(JSON.stringify([this.profile, Math.round(clockMs / clockStepMs)]));
   }
 
-  #make(config: DaemonConfig): Profile {
+  #make(config: DaemonConfig): Profile & { readonly method: number; readonly methodMax: number } {
     const isCompared = (text: string): boolean => !this.#normalizer.ignores(text);
     const { values, vips, gaps, ...rest } = this.firewall?.current ?? emptyProfile;
     const all = Object.entries({ ...sharedSettings(config), ...values });
     return {
       ...rest,
       ignore: config.comparison?.ignore ?? [],
-      basis: `${this.#basis} ${profileMethod}`,
+      method,
+      methodMax: method,
+      basis: `${this.#basis} ${method}`,
       values: Object.fromEntries(all.filter(([name]) => isCompared(name))),
       vips: vips?.filter((it) => isCompared(`VIP ${it}`)) ?? null,
       gaps: gaps.concat(this.#failure ?? []).filter(isCompared),

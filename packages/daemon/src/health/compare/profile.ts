@@ -69,12 +69,6 @@ export interface Profile {
 /** By member. The first one is the active node, if that is known. */
 export type Profiles = ReadonlyMap<string, Profile>;
 
-/**
- * The way in which profiles are made. Release 0.5.0 knows an earlier one too. It takes that one if a profile names no method, and
- * compares only profiles whose basis ends with its own method.
- */
-export const profileMethod = 2;
-
 export const emptyProfile: Profile = {
   ignore: [],
   basis: '',

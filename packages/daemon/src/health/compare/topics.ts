@@ -1,16 +1,10 @@
 import { formats, type Topic } from '@raftwall/replicator';
-import { decodeProfile, profileMethod } from './profile.ts';
+import { decodeProfile } from './profile.ts';
 
 export const memberProfile: Topic<void, ReturnType<typeof decodeProfile>> = {
   name: 'profile',
   request: formats.none,
-  answer: {
-    encode: (answer) => {
-      const methods = { method: profileMethod, methodMax: profileMethod };
-      return JSON.stringify({ ...answer, profile: { ...answer?.profile, ...methods } });
-    },
-    decode: decodeProfile,
-  },
+  answer: { encode: JSON.stringify, decode: decodeProfile },
 };
 
 /** A document of a `Listing`. The request is its digest alone. */
