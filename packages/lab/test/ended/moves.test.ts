@@ -1,14 +1,5 @@
 import { expect, it } from 'vitest';
-import {
-  type Cluster,
-  conntrackView,
-  type Firewall,
-  hasCommit,
-  olderTree,
-  plan,
-  waitFor,
-} from '../../src/index.ts';
-import { releases } from '../release/releases.ts';
+import { type Cluster, conntrackView, type Firewall, plan, waitFor } from '../../src/index.ts';
 import { LineProcess } from '../support/line-process.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
@@ -70,20 +61,3 @@ async function moveAround(cluster: Cluster): Promise<void> {
 
 it('planned moves and restarts of a pair leave no closed connection open', () =>
   withCluster({ firewalls: 2 }, moveAround));
-
-it('nor do they beside a member of release 0.3.0, where only the log carries closes', async ({
-  skip,
-}) => {
-  const { commit } = releases.find((it) => it.version === '0.3.0');
-  skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
-  const older = await olderTree(commit);
-  await withCluster(
-    {},
-    async (cluster) => {
-      // As a MASTER, that release would miss closes itself.
-      await cluster.firewall('fw3').raftwall.command(['drain']);
-      await moveAround(cluster);
-    },
-    async (cluster) => cluster.firewall('fw3').raftwall.install(older),
-  );
-});

@@ -127,8 +127,8 @@ it("a flush of a large table is confirmed, and spares the members' links", () =>
     }
   }));
 
-it('a standby of release 0.4.0 confirms a delete', async ({ skip }) => {
-  const { commit } = releases.find(({ version }) => version === '0.4.0')!;
+it('a standby of release 0.5.0 confirms a delete', async ({ skip }) => {
+  const { commit } = releases.find(({ version }) => version === '0.5.0')!;
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
   await withCluster(
     { firewalls: 2 },

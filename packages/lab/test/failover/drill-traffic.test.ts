@@ -1,9 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { virtualAddresses } from '../../src/address-plan.ts';
-import { type Cluster, type Firewall, hasCommit, olderTree, plan } from '../../src/index.ts';
+import { type Cluster, type Firewall, plan } from '../../src/index.ts';
 import type { Traffic, TrafficOptions } from '../../src/traffic/traffic.ts';
-import { releases } from '../release/releases.ts';
 import { expectDrill } from '../support/drill.ts';
 import { pinOnlySession } from '../support/pinned-entry.ts';
 import { sharedCluster, withCluster, withMachines } from '../support/with-cluster.ts';
@@ -201,20 +200,4 @@ it('a drill waits for a slow failover hook', () => {
     await expect.poll(() => cluster.hosts.b.exec('ip', ['route'])).toContain('via 192.168.1.11');
     await withSessions(cluster, {}, () => expectDrill(fw1, 'passed'));
   });
-});
-
-it('a drill to release 0.4.0 is untested, unless traffic stays behind', async ({ skip }) => {
-  const { commit } = releases.find(({ version }) => version === '0.4.0')!;
-  skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
-  await withCluster(
-    { firewalls: 2 },
-    (cluster) =>
-      withSessions(cluster, {}, async () => {
-        const { traffic } = await expectDrill(pairOf(cluster)[0], 'untested');
-        expect(traffic.message).toContain('fw2 could not count the traffic');
-        await cluster.waitReady();
-        await ignoringArp(cluster, 'eth0', () => expectFailure(cluster, 'eth0', /virtual MAC/));
-      }),
-    async (cluster) => cluster.firewall('fw2').raftwall.install(await olderTree(commit)),
-  );
 });

@@ -2,15 +2,7 @@ import { once } from 'node:events';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import {
-  type Firewall,
-  firewallAddresses,
-  hasCommit,
-  olderTree,
-  plan,
-  type Traffic,
-} from '../../src/index.ts';
-import { releases } from '../release/releases.ts';
+import { type Firewall, firewallAddresses, plan, type Traffic } from '../../src/index.ts';
 import { waitGreen } from '../support/verdict.ts';
 import { sharedCluster, withCluster } from '../support/with-cluster.ts';
 import {
@@ -182,25 +174,3 @@ it('with pathChecks: off, no probe is sent', () =>
     const frames = await Promise.all(cluster.firewalls.map((it) => framesFrom(it, 'eth0')));
     expect(frames.flat().filter((it) => it.includes(plan.hostB))).toEqual([]);
   }));
-
-it('beside a member of 0.4.0, as standby and as MASTER: untested, and no error', async ({
-  skip,
-}) => {
-  const { commit } = releases.find(({ version }) => version === '0.4.0');
-  skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
-  await withCluster(
-    gatewaySite(),
-    async (cluster) => {
-      const [newer] = cluster.firewalls;
-      const sessions = await cluster.openSessions({ sessions: 20 });
-      await waitGreen(cluster);
-      await expectCalm(cluster, CALM_MS);
-      expect(await statesOn(newer)).toEqual({ eth0: 'untested', eth1: 'untested' });
-      await newer.raftwall.command(['transfer', 'fw2']);
-      await waitGreen(cluster);
-      await expectCalm(cluster, CALM_MS);
-      await sessions.assertSurvival();
-    },
-    async (cluster) => cluster.firewall('fw2').raftwall.install(await olderTree(commit)),
-  );
-});
