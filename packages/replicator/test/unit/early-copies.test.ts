@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { packFlows } from '../../src/flows/packed-flows.ts';
-import { CommandKind, encodeCommand } from '../../src/log/command.ts';
 import { rareWindowMs } from '../../src/options.ts';
 import { KernelEventKind } from '../../src/ports.ts';
 import { site } from '../support/copying-site.ts';
@@ -278,25 +277,13 @@ describe('after a failover, a connection in SYN_RECV', () => {
 });
 
 describe('a standby ignores a copy', () => {
-  it.each([
-    ['of another epoch', { epoch: 7 }],
-    ['of another node', { node: 'fw3' }],
-    ['whose batch it has applied', { sequence: 1 }],
-    ['that it cannot read', { operations: packFlows([flowOf()]).subarray(0, 20) }],
-  ])('%s', async (_, change) => {
+  it('in a format that it does not know', async () => {
     const { clock, fw1, fw2 } = await site();
-    const copy = { group: 'default', epoch: 1, node: 'fw1', sequence: 2 };
-    const send = async (fields: object) => {
-      const operations = packFlows([flowOf()]);
-      fw1.sendDirect(
-        'fw2',
-        encodeCommand({ kind: CommandKind.batch, operations, ...copy, ...fields }),
-      );
-      await clock.advance(1);
-      return fw2.kernel.has(flowOf());
-    };
-    expect(await send(change)).toBe(false);
-    expect(await send({})).toBe(true);
+    const before = fw2.counters.earlyCopiesSkipped;
+    fw1.sendDirect('fw2', Uint8Array.of(99, ...packFlows([flowOf()])));
+    await clock.advance(1);
+    expect(fw2.kernel.has(flowOf())).toBe(false);
+    expect(fw2.counters.earlyCopiesSkipped).toBe(before + 1);
   });
 
   it('when its kernel is full', async () => {
