@@ -44,6 +44,7 @@ const touches: readonly (readonly [specifier: string, place: string])[] = [
   ['level', 'packages/flow-table/src/checkpoint'],
   ['fastify', 'packages/admin-api/src/'],
   ['prom-client', 'packages/admin-api/src/'],
+  ['@raftwall/replicator/schemas', 'packages/admin-api/src/routes/'],
   ['pino', 'packages/daemon/src/runtime/logger.ts'],
   ['uplot', 'packages/dashboard/src/page/raft/charts.ts'],
   ['yaml', 'packages/'],
@@ -244,6 +245,15 @@ describe('layers', () => {
         imports.includes('@raftwall/netlink'),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
+  });
+
+  it('the replicator takes only types from its schemas, so that only the API loads typebox', () => {
+    const loadsSchema = /^(import|export) (?!type )[^;]*'[^']*(typebox|schema[^'/]*)';/m;
+    const loaders = files.filter(
+      ({ package: name, text }) => name === '@raftwall/replicator' && loadsSchema.test(text),
+    );
+    expect(loaders).not.toEqual([]);
+    expect(loaders.map(({ path }) => path).filter((it) => !/schema[^/]*$/.test(it))).toEqual([]);
   });
 
   it('no file is a bag of helpers', () => {

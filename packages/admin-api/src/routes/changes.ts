@@ -1,7 +1,7 @@
+import { StatusSchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
-import { StatusSchema } from './status-schema.ts';
 
 const TransferSchema = Type.Object(
   {

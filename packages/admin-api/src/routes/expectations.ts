@@ -1,9 +1,9 @@
 import type { ExpectationView } from '@raftwall/replicator';
+import { TupleSchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import { consistency, settle } from './consistency.ts';
 import { sendInTurns } from './flow-listing.ts';
-import { TupleSchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
 

@@ -1,8 +1,8 @@
 import { type Explanation, explainLimits, type LossReason } from '@raftwall/replicator';
+import { FlowSchema, KeySchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import { checkConditions, searchConditions } from './flow-conditions.ts';
-import { FlowSchema, KeySchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
 

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import type { AdminPort, FlowPage, FlowQuery, FlowView } from '@raftwall/replicator';
+import { FlowSchema, KeySchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import type { FastifyReply } from 'fastify';
 import { inTurns } from '../load/loop-share.ts';
@@ -17,50 +18,6 @@ import {
   toNdjson,
 } from './flow-listing.ts';
 import type { RouteContext } from './route-context.ts';
-import { schemaOf } from './schema-check.ts';
-
-export const TupleSchema = Type.Object({
-  src: Type.String(),
-  dst: Type.String(),
-  sport: Type.Optional(Type.Number()),
-  dport: Type.Optional(Type.Number()),
-  icmpType: Type.Optional(Type.Number()),
-  icmpCode: Type.Optional(Type.Number()),
-  icmpId: Type.Optional(Type.Number()),
-  zone: Type.Optional(
-    Type.Number({
-      description: 'Zone of this direction, if it has its own.',
-    }),
-  ),
-});
-
-export const KeySchema = Type.String({
-  pattern: '^([0-9a-f]{32}|[0-9a-f]{80})$',
-  description: 'Identifies the flow on every member.',
-});
-
-export const FlowSchema = schemaOf<FlowView>()(
-  Type.Object(
-    {
-      key: KeySchema,
-      family: Type.Union([Type.Literal('ipv4'), Type.Literal('ipv6')]),
-      protocol: Type.String({ description: 'Name in lower case, or the number.' }),
-      zone: Type.Number(),
-      original: TupleSchema,
-      reply: TupleSchema,
-      state: Type.Union([Type.String(), Type.Null()]),
-      status: Type.Array(Type.String()),
-      timeoutSeconds: Type.Number(),
-      mark: Type.Number(),
-      helper: Type.Optional(Type.String({ description: 'Conntrack helper, such as ftp.' })),
-      labels: Type.Optional(
-        Type.Array(Type.Number(), { description: 'Bits of the connection label, from 0 to 127.' }),
-      ),
-      node: Type.Union([Type.String(), Type.Null()]),
-    },
-    { $id: 'Flow' },
-  ),
-);
 
 /** Flows of one page, unless told otherwise, and at most. */
 const PAGE_FLOWS = 1000;

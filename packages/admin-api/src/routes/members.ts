@@ -1,7 +1,7 @@
+import { MemberSchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
-import { MemberSchema } from './status-schema.ts';
 
 const IdSchema = Type.String({ minLength: 1, maxLength: 63, description: 'Member id.' });
 

@@ -1,13 +1,8 @@
-import type { Static, TSchema } from '@sinclair/typebox';
+import type { ViewOf } from '@raftwall/replicator/schemas';
+import type { TSchema } from '@sinclair/typebox';
 
-type DeepReadonly<T> = T extends readonly (infer E)[]
-  ? readonly DeepReadonly<E>[]
-  : T extends object
-    ? { readonly [K in keyof T]: DeepReadonly<T[K]> }
-    : T;
-
-type Describes<S extends TSchema, View> = [DeepReadonly<Static<S>>] extends [View]
-  ? [View] extends [DeepReadonly<Static<S>>]
+type Describes<S extends TSchema, View> = [ViewOf<S>] extends [View]
+  ? [View] extends [ViewOf<S>]
     ? unknown
     : never
   : never;

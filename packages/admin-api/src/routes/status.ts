@@ -1,7 +1,7 @@
+import { MemberSchema, StatusSchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
-import { MemberSchema, StatusSchema } from './status-schema.ts';
 
 /** `GET /v1/status` and `GET /v1/members`. */
 export function addStatusRoutes(app: App, { node }: RouteContext): void {

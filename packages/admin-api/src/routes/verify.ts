@@ -1,11 +1,14 @@
 import type { VerifyReport } from '@raftwall/replicator';
+import {
+  CoverageField,
+  FlowSchema,
+  forecastFields,
+  TrafficField,
+} from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
-import { CoverageField, forecastFields } from './coverage-schema.ts';
-import { FlowSchema } from './flows.ts';
 import type { RouteContext } from './route-context.ts';
 import { schemaOf } from './schema-check.ts';
-import { TrafficField } from './status-schema.ts';
 
 const DifferenceSchema = Type.Object({
   place: Type.Union([Type.Literal('kernel'), Type.Literal('table')]),

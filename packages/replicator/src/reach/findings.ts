@@ -1,39 +1,15 @@
+import type { ViewOf } from '../view-of.ts';
 import type { LocalLink } from './layout.ts';
-
-type PathState = 'works' | 'fails' | 'untested';
-
-/** A place that fails on one firewall, or that could not be tested there. */
-export interface PathFinding {
-  readonly state: 'fails' | 'untested';
-  readonly subject: 'interface' | 'gateway' | 'route' | 'mtu';
-  readonly interface: string;
-  /** The destination of a route, as ADDRESS/LENGTH. */
-  readonly network: string | null;
-  /** The kernel rejects the packets, as `rp_filter` does. */
-  readonly rejected?: boolean;
-  /** A sentence that names the firewall and the place, without its full stop. */
-  readonly message: string;
-}
-
-/** It has only a name and a state if the firewall lacks the interface. */
-interface InterfaceStatus {
-  readonly name: string;
-  readonly state: PathState;
-  /** As ADDRESS/LENGTH. */
-  readonly networks?: readonly string[];
-  /** Those that it has now. */
-  readonly vips?: readonly string[];
-  /** It is up, and has a carrier. */
-  readonly up?: boolean;
-}
+import type { PathsSchema } from './paths-schema.ts';
 
 /** The results of one firewall's path checks. */
-export interface PathStatus {
-  /** Those with a VIP or with forwarded sessions. The state includes their routes. */
-  readonly interfaces: readonly InterfaceStatus[];
-  /** The failures come first. */
-  readonly findings: readonly PathFinding[];
-}
+export type PathStatus = ViewOf<typeof PathsSchema>;
+
+/** A place that fails on one firewall, or that could not be tested there. */
+export type PathFinding = PathStatus['findings'][number];
+
+type InterfaceStatus = PathStatus['interfaces'][number];
+type PathState = InterfaceStatus['state'];
 
 /** A finding, and the firewalls that work at its place. */
 export interface Compared extends PathFinding {

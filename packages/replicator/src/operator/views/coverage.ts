@@ -1,27 +1,13 @@
 import type { FlowView } from '../../flows/flow-views.ts';
-import type { Advice, LossReason, UnreplicatedReason } from './reasons.ts';
-
-/** Flows of one protocol that are not replicated for one reason. */
-export interface FlowClass {
-  readonly reason: UnreplicatedReason;
-  readonly flows: number;
-  readonly example: FlowView;
-}
+import type { ViewOf } from '../../view-of.ts';
+import type { CoverageSchema } from './coverage-schema.ts';
+import type { Advice, LossReason } from './reasons.ts';
 
 /** How many of the forwarded flows would survive a failover now. The counts are from the active nodes' last resyncs. */
-export interface Coverage {
-  /** From 0 to 1. It is 0 while no standby is ready, and else 1 if no flow is forwarded. */
-  readonly share: number;
-  /** Open flows that pass through an active node, without those that have had no reply and are not replicated. */
-  readonly forwarded: number;
-  readonly replicated: number;
-  /** Whether every active node has a standby that is reachable and ready. */
-  readonly hasStandby: boolean;
-  /** The other forwarded flows, by reason. */
-  readonly unreplicated: Readonly<Record<UnreplicatedReason, number>>;
-  /** The largest classes of them. */
-  readonly classes: readonly (FlowClass & Advice)[];
-}
+export type Coverage = ViewOf<typeof CoverageSchema>;
+
+/** Flows of one protocol that are not replicated for one reason. */
+export type FlowClass = Omit<Coverage['classes'][number], keyof Advice>;
 
 /** The firewalls that a flow's packets pass, as far as their kernels show it. */
 export interface FlowPath {

@@ -1,5 +1,6 @@
 import { Type } from '@sinclair/typebox';
 
+/** It has only a name and a state if the firewall lacks the interface. */
 const InterfaceSchema = Type.Object({
   name: Type.String(),
   state: Type.Union([Type.Literal('works'), Type.Literal('fails'), Type.Literal('untested')], {
@@ -25,22 +26,21 @@ const FindingSchema = Type.Object({
   rejected: Type.Optional(
     Type.Boolean({ description: 'The kernel rejects the packets, as rp_filter does.' }),
   ),
+  // A sentence that names the firewall and the place, without its full stop.
   message: Type.String(),
 });
 
-export const PathsField = Type.Optional(
-  Type.Object(
-    {
-      interfaces: Type.Array(InterfaceSchema, {
-        description: 'Those with a VIP or with forwarded sessions.',
-      }),
-      findings: Type.Array(FindingSchema, {
-        description: 'At most 16 places that fail or are untested, the failures first.',
-      }),
-    },
-    {
-      description:
-        'The checks of its interfaces and routes. Absent if it is unreachable, or if it or this node runs none.',
-    },
-  ),
+export const PathsSchema = Type.Object(
+  {
+    interfaces: Type.Array(InterfaceSchema, {
+      description: 'Those with a VIP or with forwarded sessions.',
+    }),
+    findings: Type.Array(FindingSchema, {
+      description: 'At most 16 places that fail or are untested, the failures first.',
+    }),
+  },
+  {
+    description:
+      'The checks of its interfaces and routes. Absent if it is unreachable, or if it or this node runs none.',
+  },
 );
