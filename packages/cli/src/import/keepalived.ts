@@ -1,4 +1,4 @@
-import { TIMING_PROFILES, timingMisfit } from '@raftwall/daemon/config';
+import { isLinkLocal, TIMING_PROFILES, timingMisfit } from '@raftwall/daemon/config';
 import {
   type KeepalivedConf,
   KeepalivedConfError,
@@ -37,7 +37,7 @@ export function importKeepalived(file: string, configId: string | undefined): Ke
 export function importOf(conf: KeepalivedConf, file: string): KeepalivedImport {
   const addresses = conf.instances.flatMap((it) => it.addresses);
   const entries = addresses.map(({ address, device }) =>
-    /^fe[89ab].:/.test(address) && device !== null ? `${address}%${device}` : address,
+    isLinkLocal(address) && device !== null ? `${address}%${device}` : address,
   );
   const { instance, advice } = instanceOf(conf);
   return {

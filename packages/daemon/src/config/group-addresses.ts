@@ -1,4 +1,4 @@
-import { overlap, parsePrefix } from './ip.ts';
+import { hasAddress } from './ip.ts';
 
 /** What of a traffic group says which virtual addresses move with it; undefined where the configuration is at fault. */
 interface AddressedGroup {
@@ -17,9 +17,4 @@ export function groupOfAddress(groups: readonly AddressedGroup[], address: strin
     ({ select, virtualAddresses }) =>
       !virtualAddresses && select?.prefixes?.some((prefix) => hasAddress(prefix, address)),
   );
-}
-
-function hasAddress(prefix: string, address: string): boolean {
-  const [a, b] = [parsePrefix(prefix), parsePrefix(address)];
-  return a !== null && b !== null && overlap(a, b);
 }

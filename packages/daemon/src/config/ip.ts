@@ -1,34 +1,33 @@
-import { isIP } from 'node:net';
-import ipaddr from 'ipaddr.js';
+import { AddressFamily } from '@raftwall/netlink/constants';
+import {
+  formatAddress,
+  networkBytes,
+  prefixContains,
+  readAddress,
+  readPrefix,
+} from '@raftwall/replicator/address';
 
-/** @returns Null unless `text` is an IP address without a zone. Octal, hex and short IPv4 forms are refused. */
-function parseIp(text: string): ipaddr.IPv4 | ipaddr.IPv6 | null {
-  if (isIP(text) === 0 || text.includes('%')) return null;
-  if (!text.includes(':')) return new ipaddr.IPv4(text.split('.').map(Number));
-  // Without the zero, ipaddr.js reads ::192.0.2.1 as ::ffff:192.0.2.1.
-  return ipaddr.IPv6.parse(text.replace(/^::(?=\d+\.)/, '0::'));
-}
-
-/** @returns The one spelling that an address has (RFC 5952), or null when `text` is no plain IP address. */
-export function canonicalIp(text: string): string | null {
-  const address = parseIp(text);
-  return address === null ? null : ipText(Uint8Array.from(address.toByteArray()));
-}
+export {
+  canonicalIp,
+  isLinkLocal,
+  isUsableZone,
+  networkBytes,
+  splitZone,
+} from '@raftwall/replicator/address';
 
 /** An address with a prefix length. */
 export interface Prefix {
+  /** 4 or 16. */
   readonly bytes: Uint8Array;
   readonly bits: number;
 }
 
 /** @returns Null when `text` is neither `ADDRESS/BITS` nor a bare address (then all bits count). */
 export function parsePrefix(text: string): Prefix | null {
-  const match = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text);
-  const address = parseIp(match?.[1] ?? '');
-  if (address === null) return null;
-  const bytes = Uint8Array.from(address.toByteArray());
-  const bits = match?.[2] === undefined ? bytes.length * 8 : Number(match[2]);
-  return bits <= bytes.length * 8 ? { bytes, bits } : null;
+  const prefix = readPrefix(text);
+  if (prefix === null) return null;
+  const { family, bytes, bits } = prefix;
+  return { bytes: family === AddressFamily.ipv4 ? bytes.slice(0, 4) : bytes, bits };
 }
 
 const parsedLists = new WeakMap<readonly string[], readonly Prefix[]>();
@@ -43,43 +42,36 @@ export function parsePrefixes(texts: readonly string[]): readonly Prefix[] {
   return parsedLists.get(texts)!;
 }
 
-/** The prefix's own address: all bits behind the prefix are zero. */
-export function networkOf({ bytes, bits }: Prefix): Uint8Array {
-  return bytes.map(
-    (byte, index) => byte & (0xff << Math.max(0, Math.min(8, 8 + index * 8 - bits))),
-  );
-}
-
 /** @returns The prefix without the bits behind it, in its one spelling, or null when `text` is none. */
 export function canonicalPrefix(text: string): string | null {
   const prefix = parsePrefix(text);
-  return prefix === null ? null : `${ipText(networkOf(prefix))}/${prefix.bits}`;
+  return prefix === null ? null : `${ipText(networkBytes(prefix))}/${prefix.bits}`;
 }
 
 /** Whether two prefixes have an address in common. */
 export function overlap(left: Prefix, right: Prefix): boolean {
   if (left.bytes.length !== right.bytes.length) return false;
-  const bits = Math.min(left.bits, right.bits);
-  for (let at = 0; 8 * at < bits; at += 1) {
-    if ((left.bytes[at]! ^ right.bytes[at]!) >> Math.max(0, 8 * at + 8 - bits) !== 0) return false;
-  }
-  return true;
+  const [wide, narrow] = left.bits <= right.bits ? [left, right] : [right, left];
+  return prefixContains(wide, narrow.bytes);
 }
 
-/** `127.0.0.0/8` and `::1`. */
+/** false also if one of the two is not valid. */
+export function hasAddress(prefix: string, address: string): boolean {
+  const [a, b] = [parsePrefix(prefix), parsePrefix(address)];
+  return a !== null && b !== null && overlap(a, b);
+}
+
+function isAddressIn(text: string, prefixes: readonly string[]): boolean {
+  return readAddress(text) !== null && prefixes.some((prefix) => hasAddress(prefix, text));
+}
+
 export function isLoopback(text: string): boolean {
-  return parseIp(text)?.range() === 'loopback';
-}
-
-/** `fe80::/10`: such an address is unique only on its link. */
-export function isLinkLocal(text: string): boolean {
-  return text.includes(':') && parseIp(text)?.range() === 'linkLocal';
+  return isAddressIn(text, ['127.0.0.0/8', '::1']);
 }
 
 /** Multicast and broadcast addresses. */
 export function isGroupAddress(text: string): boolean {
-  const range = parseIp(text)?.range();
-  return range === 'multicast' || range === 'broadcast';
+  return isAddressIn(text, ['224.0.0.0/4', '255.255.255.255', 'ff00::/8']);
 }
 
 /** `0.0.0.0` and `::`. */
@@ -87,16 +79,7 @@ export function isWildcard(text: string): boolean {
   return parsePrefix(text)?.bytes.every((byte) => byte === 0) ?? false;
 }
 
-/** Splits `fe80::1%eth0` into the address and its zone. */
-export function splitZone(host: string): { address: string; zone: string | null } {
-  const at = host.indexOf('%');
-  if (at < 0) return { address: host, zone: null };
-  return { address: host.slice(0, at), zone: host.slice(at + 1) };
-}
-
 /** @returns The canonical text of 4 or 16 bytes. */
 export function ipText(bytes: Uint8Array): string {
-  const address = ipaddr.fromByteArray([...bytes]);
-  const isMapped = address instanceof ipaddr.IPv6 && address.isIPv4MappedAddress();
-  return isMapped ? `::ffff:${address.toIPv4Address()}` : address.toString();
+  return formatAddress(bytes.length === 4 ? AddressFamily.ipv4 : AddressFamily.ipv6, bytes);
 }

@@ -5,7 +5,8 @@ import {
   ipText,
   isGroupAddress,
   isLinkLocal,
-  networkOf,
+  isUsableZone,
+  networkBytes,
   parsePrefix,
   splitZone,
 } from './ip.ts';
@@ -28,7 +29,7 @@ export const ipPrefix: Reader<string> = {
       faults.add(at, `is ${describe(value)}`, ipPrefix.allowed);
       return undefined;
     }
-    const network = `${ipText(networkOf(prefix))}/${prefix.bits}`;
+    const network = `${ipText(networkBytes(prefix))}/${prefix.bits}`;
     if (network === `${ipText(prefix.bytes)}/${prefix.bits}`) return network;
     faults.add(at, `is ${describe(value)}, which has host bits set`, network);
     return undefined;
@@ -77,8 +78,7 @@ function endpointProblem(text: string, host: string): string {
   if (zone === null) {
     return `, a link-local address without a zone: add the interface, as in [${address}%eth2]`;
   }
-  // Node.js takes neither an interface's index nor other characters.
-  if (/^(?!\d+$)[a-z\d.-]{1,15}$/i.test(zone)) return '';
+  if (isUsableZone(zone)) return '';
   return ', but a zone must be an interface name or altname of up to 15 letters, digits, "." and "-"';
 }
 

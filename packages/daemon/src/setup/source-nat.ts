@@ -1,4 +1,4 @@
-import { networkOf, parsePrefix } from '../config/ip.ts';
+import { networkBytes, parsePrefix } from '../config/ip.ts';
 
 export type Family = 4 | 6;
 
@@ -56,7 +56,7 @@ export function addressSpan(text: string): AddressSpan | null {
   const [low, high] = [parsePrefix(from), parsePrefix(to)];
   if (!low || !high || more.length > 0 || low.bytes.length !== high.bytes.length) return null;
   const number = (bytes: Uint8Array): bigint => BigInt(`0x${Buffer.from(bytes).toString('hex')}`);
-  const first = number(networkOf(low));
+  const first = number(networkBytes(low));
   const last = number(high.bytes) | ((1n << BigInt(8 * high.bytes.length - high.bits)) - 1n);
   return first > last ? null : { family: low.bytes.length === 4 ? 4 : 6, first, last };
 }

@@ -1,5 +1,5 @@
 import { allBuckets, bucketOf } from '@raftwall/replicator';
-import { networkOf, type Prefix } from '../config/ip.ts';
+import { networkBytes, type Prefix } from '../config/ip.ts';
 import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 import { inSlices } from '../runtime/pacing.ts';
 import { type InsideDnat, insideDnats } from './dnat-hosts.ts';
@@ -45,7 +45,7 @@ export class ExpectedTies {
 }
 
 function bucketsOf(prefix: Prefix): readonly number[] {
-  const [network, last] = [networkOf(prefix), prefix.bytes.length - 1];
+  const [network, last] = [networkBytes(prefix), prefix.bytes.length - 1];
   const length = 2 ** (8 * network.length - prefix.bits);
   if (length > 256) return allBuckets;
   return Array.from({ length }, (_, at) => bucketOf(network.with(last, network[last]! + at)));

@@ -1,6 +1,7 @@
-import { BlockList, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import type { NetworkInterfaceInfo } from 'node:os';
 import { KeepalivedConfigError, type PlacedAddress } from '@raftwall/keepalived';
+import { hasAddress, isLinkLocal } from '../config/ip.ts';
 
 /** Interfaces and their addresses, as `os.networkInterfaces()` tells them. */
 export type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>;
@@ -49,7 +50,7 @@ function placeOf(
   { address, prefixLength, device }: Placement,
   networks: readonly PlacedAddress[],
 ): PlacedAddress {
-  if (/^fe[89ab].:/.test(address)) {
+  if (isLinkLocal(address)) {
     return {
       address,
       prefixLength: prefixLength ?? 64,
@@ -57,7 +58,9 @@ function placeOf(
     };
   }
   const network = networks.find(
-    (it) => (device === null || it.device === device) && contains(it, address),
+    (it) =>
+      (device === null || it.device === device) &&
+      hasAddress(`${it.address}/${it.prefixLength}`, address),
   );
   const found = device ?? network?.device;
   if (found === undefined) {
@@ -82,12 +85,4 @@ function onlyIPv6Device(address: string, networks: readonly PlacedAddress[]): st
   throw new KeepalivedConfigError(
     `${address} is link-local and needs an interface. In cluster.virtualAddresses, list it once for each interface that should have it: ${examples.join(', ')}`,
   );
-}
-
-function contains({ address: own, prefixLength }: PlacedAddress, address: string): boolean {
-  if (isIP(own) !== isIP(address)) return false;
-  const family = isIP(address) === 6 ? 'ipv6' : 'ipv4';
-  const network = new BlockList();
-  network.addSubnet(own, prefixLength, family);
-  return network.check(address, family);
 }

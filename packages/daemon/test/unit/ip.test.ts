@@ -3,7 +3,13 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { formatAddress as netlinkText } from '../../../netlink/src/socket/ip-address.ts';
 import * as replicator from '../../../replicator/src/flows/address.ts';
-import { canonicalIp, parsePrefix } from '../../src/config/ip.ts';
+import {
+  canonicalIp,
+  isGroupAddress,
+  isLinkLocal,
+  isLoopback,
+  parsePrefix,
+} from '../../src/config/ip.ts';
 
 it('the configuration, the replicator and netlink read and write an IPv6 address alike', () => {
   const word = fc.oneof(fc.constantFrom(0, 0, 0, 0xffff), fc.nat(0xffff));
@@ -43,4 +49,12 @@ it.each([
 ])('both parsers refuse %s', (text) => {
   expect(parsePrefix(text)).toBeNull();
   expect(() => replicator.parsePrefix(text)).toThrow(text);
+});
+
+it.each([
+  [isLoopback, ['127.0.0.1', '127.255.255.255', '0::1'], ['128.0.0.0', '::', '::ffff:127.0.0.1']],
+  [isLinkLocal, ['fe80::1', 'FEBF::1'], ['fec0::1', 'fe8::1', '169.254.0.1']],
+  [isGroupAddress, ['224.0.0.0', '255.255.255.255', 'ff02::1'], ['240.0.0.0', '224.0.0.0/4']],
+])('%o knows the limits of its range', (isInRange, inside, outside) => {
+  expect([...inside, ...outside].filter((it) => isInRange(it))).toEqual(inside);
 });

@@ -1,5 +1,6 @@
+import { isLinkLocal } from '../flows/address.ts';
 import type { Link, TakeoverAdditions } from './network.ts';
-import { hostOf, isLinkLocal, NetworkIndex, networkOf } from './network-index.ts';
+import { hostOf, NetworkIndex, networkOf } from './network-index.ts';
 
 /** An interface, as one firewall describes it to another. They may have different names for it. */
 export interface LinkIdentity {

@@ -1,7 +1,7 @@
+import { isLinkLocal } from '../flows/address.ts';
 import type { Layout } from './layout.ts';
 import type { PlannedLink } from './messages.ts';
 import type { Neighbor, NetworkTables } from './network.ts';
-import { isLinkLocal } from './network-index.ts';
 import type { Path } from './path.ts';
 
 /** On one interface. */

@@ -1,4 +1,10 @@
-import { formatAddress, type Prefix, parseAddress, parsePrefix } from '../flows/address.ts';
+import {
+  formatAddress,
+  networkBytes,
+  type Prefix,
+  parseAddress,
+  parsePrefix,
+} from '../flows/address.ts';
 
 interface Branch<Value> {
   value?: Value;
@@ -48,17 +54,11 @@ function bitAt(bytes: Uint8Array, bit: number): number {
 
 /** 192.0.2.0/24 for 192.0.2.7/24. */
 export function networkOf(address: string): string {
-  const { family, bytes, bits } = parsePrefix(address);
-  const keptBits = (at: number): number => Math.min(8, Math.max(0, bits - 8 * at));
-  const masked = bytes.map((byte, at) => byte & (0xff00 >> keptBits(at)));
-  return `${formatAddress(family, masked)}/${bits}`;
+  const prefix = parsePrefix(address);
+  return `${formatAddress(prefix.family, networkBytes(prefix))}/${prefix.bits}`;
 }
 
 /** 192.0.2.7 for 192.0.2.7/24. */
 export function hostOf(address: string): string {
   return address.split('/', 1)[0]!;
-}
-
-export function isLinkLocal(address: string): boolean {
-  return address.startsWith('fe80:');
 }

@@ -1,6 +1,5 @@
-import { isIP } from 'node:net';
-import ipaddr from 'ipaddr.js';
 import type { ConnectionFailure, PeerContact } from 'raft-ts';
+import { canonicalIp, splitZone } from '../../../flows/address.ts';
 import type { Problem } from '../../views/health.ts';
 import { type HealthCode, problem } from '../registry/problems.ts';
 import { previousRelease, upgradeSteps } from '../registry/shared-remedies.ts';
@@ -141,9 +140,8 @@ function networkError(failure: ConnectionFailure | null): string {
 
 /** A member address with a host name gives no answer. */
 function hasMoved(address: string, from: string): boolean {
-  const [known = '', actual = ''] = [address.replace(/^\[|\]?:\d+$/g, ''), from].map((host) =>
-    host.replace(/%.*/, ''),
+  const [known, actual] = [address.replace(/^\[|\]?:\d+$/g, ''), from].map((host) =>
+    canonicalIp(splitZone(host).address),
   );
-  if (isIP(known) === 0 || isIP(actual) === 0) return false;
-  return ipaddr.parse(known).toString() !== ipaddr.parse(actual).toString();
+  return known !== null && actual !== null && known !== actual;
 }
