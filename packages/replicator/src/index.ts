@@ -39,7 +39,6 @@ export { healthOf } from './operator/health/judge/judge.ts';
 export { handshakeLevels, refusalOfReport } from './operator/health/older-release.ts';
 export { type HealthCode, problem, problemKinds } from './operator/health/registry/problems.ts';
 export { plainText } from './operator/health/report.ts';
-export { listText } from './operator/health/summary.ts';
 export type * from './operator/views/admin-port.ts';
 export type * from './operator/views/coverage.ts';
 export { compileQuery } from './operator/views/flow-view.ts';
@@ -64,3 +63,4 @@ export type {
 } from './reach/network.ts';
 export { policyOf } from './role/modes/policies.ts';
 export { TrackAge } from './role/rank.ts';
+export { listText } from './wording.ts';

@@ -2,6 +2,7 @@
 import type { FlowExplanation, Health } from '@raftwall/replicator';
 
 export { stateNames } from '@raftwall/netlink/constants';
+export { listText, oneLine, pluralText } from '@raftwall/replicator/wording';
 export { durationText, outageText } from './duration-text.ts';
 
 /** Never `ok` while sessions are not safe, although the alarm may still wait. */

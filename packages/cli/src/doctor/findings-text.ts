@@ -1,3 +1,4 @@
+import { pluralText } from '@raftwall/admin-api/client';
 import { type Finding, rowOf, type Severity } from '@raftwall/daemon/host-checks';
 import { type Style, styled, type Terminal } from '../terminal.ts';
 
@@ -11,10 +12,10 @@ export function findingsText(
   terminal: Pick<Terminal, 'isInteractive'>,
 ): string {
   const sorted = order.flatMap((severity) => findings.filter((it) => it.severity === severity));
-  const [right, warnings, errors] = order.map(
+  const [right, warnings = 0, errors = 0] = order.map(
     (severity) => findings.filter((it) => it.severity === severity).length,
   );
-  const summary = `${plural(errors, 'error')}, ${plural(warnings, 'warning')}, ${right} passed\n`;
+  const summary = `${pluralText(errors, 'error')}, ${pluralText(warnings, 'warning')}, ${right} passed\n`;
   return sorted.map((finding) => findingText(finding, terminal)).join('') + summary;
 }
 
@@ -24,8 +25,4 @@ function findingText(finding: Finding, terminal: Pick<Terminal, 'isInteractive'>
   if (severity === 'ok' || code === 'change-in-progress') return head;
   const label = code && rowOf({ ...finding, code }).localCheck !== check ? 'cause:  ' : 'meaning:';
   return `${head}${indent}${label} ${meaning}\n${indent}remedy:  ${remedy}\n`;
-}
-
-function plural(count = 0, word = ''): string {
-  return `${count} ${word}${count === 1 ? '' : 's'}`;
 }

@@ -1,10 +1,12 @@
 import {
+  durationText,
   groupedAdvice,
   groupedProblems,
   isShareCertain,
   type MemberStatus,
   type NodeStatus,
   plannedText,
+  pluralText,
   verdictLevel,
 } from '@raftwall/admin-api/client';
 import { type Style, styled, type Terminal } from '../terminal.ts';
@@ -141,7 +143,7 @@ function sharedEntries({ settings, sets = [] }: NodeStatus, paint: Paint): [stri
       const polled = pollMs === null ? '' : `, polled every ${Math.round(pollMs / 1000)} s`;
       return [
         'set',
-        `${name}: ${error === null ? `${elements} ${elements === 1 ? 'element' : 'elements'}${polled}` : paint('bad', error)}`,
+        `${name}: ${error === null ? pluralText(elements, 'element') + polled : paint('bad', error)}`,
       ];
     }),
   ];
@@ -262,9 +264,9 @@ function connectionText({ reachable, connectionError, lastContactMs }: MemberSta
   return `${error}; last contact ${ageText(lastContactMs)} ago`;
 }
 
+/** Without fractions of a second. */
 function ageText(ms: number): string {
-  if (ms < 120_000) return `${Math.round(ms / 1000)} s`;
-  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`;
+  return durationText(1000 * Math.round(ms / 1000));
 }
 
 function vrrpText({ vrrp }: NodeStatus, paint: Paint): string {

@@ -1,4 +1,4 @@
-import { isShareCertain, type VerifyReport } from '@raftwall/admin-api/client';
+import { isShareCertain, pluralText, type VerifyReport } from '@raftwall/admin-api/client';
 import { classLines, coverageText, forecastText } from './coverage-text.ts';
 import { flowLine } from './flow-line.ts';
 import { table } from './table.ts';
@@ -62,7 +62,7 @@ function countsText(counts: NodeReport['table']): string {
 /** The flows of a key range that differs are not always compared. */
 function tableText({ tableRanges, table: counts }: NodeReport): string {
   if (tableRanges === 0) return 'ok';
-  const ranges = `differs in ${tableRanges} key ${tableRanges === 1 ? 'range' : 'ranges'}`;
+  const ranges = `differs in ${pluralText(tableRanges, 'key range')}`;
   const flows = countsText(counts);
   return flows === 'ok' ? ranges : `${ranges}: ${flows}`;
 }

@@ -1,4 +1,4 @@
-import type { HealthProblem, NodeStatus } from '@raftwall/admin-api/client';
+import { type HealthProblem, listText, type NodeStatus } from '@raftwall/admin-api/client';
 import { rowOf } from '@raftwall/daemon/host-checks';
 import { successorsOf } from './traffic-points.ts';
 import { type Point, point } from './verdict.ts';
@@ -25,7 +25,7 @@ export function problemPoints(status: NodeStatus): Point[] {
 
 /** raftwall cannot tell which side of a difference is right. */
 function differenceAdvice(status: NodeStatus): Point[] {
-  const successors = successorsOf(status).join(' and ');
+  const successors = listText(successorsOf(status));
   if (status.witness || successors === '') return [];
   const text = `The firewalls differ, and the traffic now passes ${successors}. Check that your sessions work there.`;
   return [point('check', text)];
@@ -61,7 +61,7 @@ function quorumPoints({ node, members, vrrp, witness }: NodeStatus): Point[] {
   const absent = voters
     .filter(({ id, reachable }) => !reachable && id !== node)
     .map(({ id }) => id);
-  const advice = `Check whether ${absent.join(' or ') || 'another member'} can return first.`;
+  const advice = `Check whether ${listText(absent, 'or') || 'another member'} can return first.`;
   return [point('check', `${text} ${effect} ${advice}`)];
 }
 

@@ -1,4 +1,4 @@
-import type { NodeStatus } from '@raftwall/admin-api/client';
+import { listText, type NodeStatus } from '@raftwall/admin-api/client';
 import { type Point, point } from './verdict.ts';
 
 /** The other firewalls that carry traffic. */
@@ -23,10 +23,7 @@ export function trafficPoints(status: NodeStatus): Point[] {
   if (obstacles.length > 0) return obstacles;
   const successors = successorsOf(status);
   const verb = successors.length > 1 ? 'carry' : 'carries';
-  return [
-    point('ok', `${successors.join(' and ')} ${verb} the traffic.`),
-    ...remainingTraffic(status),
-  ];
+  return [point('ok', `${listText(successors)} ${verb} the traffic.`), ...remainingTraffic(status)];
 }
 
 function groupObstacles(

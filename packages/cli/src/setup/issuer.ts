@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { oneLine } from '@raftwall/admin-api/client';
 import {
   ask,
   type Contact,
@@ -73,7 +74,7 @@ export class Issuer {
     try {
       return await answer;
     } catch (cause) {
-      const text = (cause as Error).message.replace(/\p{Cc}+/gu, ' ').trim();
+      const text = oneLine((cause as Error).message).trim();
       if (cause instanceof SetupRefusal) {
         const next = /token/.test(text) ? newToken : 'Check raftwall status on that member.';
         throw new CommandError(`${this.#name} refused: ${text}`, next, { cause });

@@ -1,4 +1,5 @@
 import { networkInterfaces } from 'node:os';
+import { listText } from '@raftwall/admin-api/client';
 import { type DaemonConfig, overlap, parsePrefix } from '@raftwall/daemon/config';
 
 const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7'];
@@ -23,6 +24,6 @@ export function spareLinkNotes(
   });
   if (offers.length === 0) return [];
   return [
-    `Replication stops if the member link fails. To use a network that you trust as a spare, add ${offers.slice(0, offersMax).join(' or ')}.`,
+    `Replication stops if the member link fails. To use a network that you trust as a spare, add ${listText(offers.slice(0, offersMax), 'or')}.`,
   ];
 }

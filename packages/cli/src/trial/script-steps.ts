@@ -1,5 +1,6 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
+import { listText } from '@raftwall/admin-api/client';
 import { readKeepalivedSource, visible } from '@raftwall/keepalived/conf';
 import { diffArrays } from 'diff';
 import { hasExternalCache } from '../setup/conntrackd.ts';
@@ -74,7 +75,7 @@ async function commitTexts(
     /^notify(_master)?$|fifo_script$/.test(it.statement.keyword),
   );
   if (hooks.some(({ effects }) => effects.some(isCall))) return [];
-  const places = [...new Set(hooks.map(({ program }) => program))].join(' or ');
+  const places = listText([...new Set(hooks.map(({ program }) => program))], 'or');
   return [
     "No notify script was found that commits conntrackd's cache, so a failover would lose the sessions. " +
       `Call conntrackd's primary-backup.sh from ${places || keepalivedFile} now: with \`primary\` as MASTER, \`backup\` as BACKUP, and \`fault\` in FAULT.`,

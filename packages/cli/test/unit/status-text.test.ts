@@ -67,6 +67,16 @@ it('nobody is behind of whom a new leader has not heard yet', () => {
   expect(membersText(heard)).toMatch(/^fw2 .* 119 +- +ok$/m);
 });
 
+it.each([
+  [1_200, '1 s'],
+  [150_000, '150 s'],
+  [600_000, '10 min'],
+  [4 * 86_400_000, '4 days'],
+])('a last contact of %i ms ago has the units of the timeline', (lastContactMs, age) => {
+  const members = sampleStatus().members.map((it) => ({ ...it, lastContactMs }));
+  expect(membersText(members)).toContain(`; last contact ${age} ago\n`);
+});
+
 it('A6 several traffic groups are told apart', () => {
   const [blue] = sampleStatus().groups;
   const red = { ...blue!, name: 'red', active: 'fw2', local: null };

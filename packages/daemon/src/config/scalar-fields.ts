@@ -1,4 +1,5 @@
 import { isAbsolute, normalize } from 'node:path';
+import { listText } from '@raftwall/replicator/wording';
 import { describe, type Reader, textOf } from './field.ts';
 import { nearest } from './nearest.ts';
 
@@ -91,7 +92,7 @@ export function integer(min: number, max: number, unit = ''): Reader<number> {
 
 /** One of a few words, in any letter case. */
 export function oneOf<const T extends string>(words: readonly T[]): Reader<T> {
-  const allowed = `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
+  const allowed = listText(words, 'or');
   return {
     allowed,
     read(value, at, faults) {

@@ -1,4 +1,5 @@
 import type { Action } from '@raftwall/replicator';
+import { pluralText } from '@raftwall/replicator/wording';
 import type { NewEvent } from './stored-event.ts';
 
 /** A process's first netlink socket has its pid as port id. Later ones get numbers beyond every pid. */
@@ -12,7 +13,7 @@ export function actionEvent(action: Action, node: string): NewEvent {
     case 'undrain':
       return { kind: 'drain', atMs, message: `An operator returned ${node} to service.` };
     case 'limit': {
-      const message = `An operator limited the table to ${flowsText(action.flowsMax)}.`;
+      const message = `An operator limited the table to ${pluralText(action.flowsMax, 'flow')}.`;
       return { kind: 'settings', topic: 'limit', atMs, message };
     }
     case 'delete':
@@ -20,10 +21,6 @@ export function actionEvent(action: Action, node: string): NewEvent {
     case 'foreign-delete':
       return foreignEvent(action);
   }
-}
-
-export function flowsText(count: number): string {
-  return count === 1 ? '1 flow' : `${count} flows`;
 }
 
 /** @param by the name of a requester of the API */
@@ -40,7 +37,7 @@ function orderEvent({
   sample,
   error,
 }: Action & { kind: 'delete' }): NewEvent {
-  const deleted = `${error === null ? '' : 'at least '}${flowsText(flows)}`;
+  const deleted = `${error === null ? '' : 'at least '}${pluralText(flows, 'flow')}`;
   const failure = error === null ? '' : ` The delete did not finish: ${error}.`;
   return {
     kind: 'delete',
@@ -62,7 +59,7 @@ function foreignEvent(action: Action & { kind: 'foreign-delete' }): NewEvent {
     kind: 'delete',
     topic: topicOf(program, flows),
     atMs,
-    message: `${author} deleted ${flowsText(flows)}.${isUndone ? ' The delete was not replicated.' : ''}`,
+    message: `${author} deleted ${pluralText(flows, 'flow')}.${isUndone ? ' The delete was not replicated.' : ''}`,
     sample,
     details: { by: program, pid, flows, replicated: !isUndone },
   };

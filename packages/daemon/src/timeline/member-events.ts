@@ -1,6 +1,6 @@
-import { durationText } from '@raftwall/admin-api/client';
+import { durationText, pluralText } from '@raftwall/admin-api/client';
 import type { Admin, NodeEvent, Replicator, SettingsRevision, Witness } from '@raftwall/replicator';
-import { actionEvent, authorText, flowsText } from './action-events.ts';
+import { actionEvent, authorText } from './action-events.ts';
 import type { EventStore } from './event-store.ts';
 import { FailoverEvents } from './failover-events.ts';
 
@@ -51,7 +51,7 @@ export class MemberEvents {
     else
       this.#store.add({
         kind,
-        message: `${this.#store.node} restored ${flowsText(Number(details['flows']))} from its disk.`,
+        message: `${this.#store.node} restored ${pluralText(Number(details['flows']), 'flow')} from its disk.`,
         details,
       });
   }

@@ -1,11 +1,11 @@
+import { listText } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
 import {
   clockText,
   compactText,
   countText,
-  durationText,
   endText,
-  listText,
+  latencyText,
   pluralText,
   remainingText,
 } from '../../src/page/common/format.ts';
@@ -17,14 +17,14 @@ it('numbers, times and lists are written for people', () => {
     ...['1,234,567', '1.2M', '12'],
   ]);
   expect([pluralText(1, 'flow'), pluralText(2, 'flow')]).toEqual(['1 flow', '2 flows']);
-  expect([0, 0.84, 12.4, 999, 3210].map(durationText)).toEqual([
-    ...['0 ms', '0.8 ms', '12 ms', '999 ms', '3.2 s'],
+  expect([0, 0.84, 12.4, 999, 3210, 600_000].map(latencyText)).toEqual([
+    ...['0 ms', '0.8 ms', '12 ms', '999 ms', '3.2 s', '10 min'],
   ]);
   expect([0, 29, 302, 3600, 431_998].map(remainingText)).toEqual([
     ...['0s', '29s', '5m 2s', '1h', '4d 23h'],
   ]);
   expect(clockText(new Date(2026, 0, 2, 3, 4, 5).getTime())).toBe('03:04:05');
-  expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map(listText)).toEqual([
+  expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map((it) => listText(it))).toEqual([
     ...['', 'a', 'a and b', 'a, b and c'],
   ]);
   expect([endText('10.0.0.1', 5), endText('fd00::1', 5), endText('fd00::1')]).toEqual([

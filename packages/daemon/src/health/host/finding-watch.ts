@@ -1,5 +1,6 @@
 import { type HealthCode, type Problem, problem } from '@raftwall/replicator';
 import { rowOf } from '@raftwall/replicator/health';
+import { oneLine } from '@raftwall/replicator/wording';
 import type { Logger } from '../../runtime/logger.ts';
 import type { CheckInputs, ContinuousChecks } from './continuous-checks.ts';
 import type { Finding } from './finding.ts';
@@ -78,16 +79,12 @@ function problemsOf(node: string, findings: readonly Finding[]): Problem[] {
     const { isShared, isAdvice } = rowOf({ ...finding, code });
     if (!isShared) continue;
     if (problems.filter((it) => it.code === code).length >= findingsPerCodeMax) continue;
-    const found = printable(finding.found.slice(0, foundLengthMax));
-    const details = { reason: finding.reason, remedy: sentenceOf(printable(finding.remedy)) };
+    const found = oneLine(finding.found.slice(0, foundLengthMax));
+    const details = { reason: finding.reason, remedy: sentenceOf(oneLine(finding.remedy)) };
     // Advice names no node, so that equal advice of several members can be shown once.
     problems.push(problem(code, node, isAdvice ? found : `On ${node}, ${found}.`, details));
   }
   return problems;
-}
-
-function printable(text: string): string {
-  return text.replace(/\p{Cc}+/gu, ' ');
 }
 
 function sentenceOf(text: string): string {

@@ -10,6 +10,7 @@ import {
   type TrackFile,
   type VrrpInstance,
 } from '@raftwall/keepalived/conf';
+import { listText } from '@raftwall/replicator/wording';
 import type { DaemonConfig, VrrpOptions } from '../../config/index.ts';
 import { type Finding, failed, ok, orOk } from '../host/finding.ts';
 import { timerChecks } from './keepalived-timer-checks.ts';
@@ -195,7 +196,10 @@ function strayChecks(conf: KeepalivedConf, { groups }: VrrpOptions): Finding[] {
   // A group that does not exist has its own finding.
   if (units.some(({ instances }) => instances.length === 0)) return [];
   const followed = new Set(units.flatMap(({ instances }) => instances));
-  const names = groups.map(({ instance }) => instance.name).join(' or ');
+  const names = listText(
+    groups.map(({ instance }) => instance.name),
+    'or',
+  );
   return conf.instances
     .filter((it) => !followed.has(it))
     .map(({ name, place }) =>

@@ -1,5 +1,7 @@
 /** Numbers and times as the page writes them. */
 
+import { durationText, pluralText as plainPluralText } from '@raftwall/admin-api/client';
+
 const counts = new Intl.NumberFormat('en');
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 
@@ -12,14 +14,14 @@ export const compactText = (count: number): string => compact.format(count);
 /** 0.9996 is `99.9 %`: rounded down, so that `100 %` means all. */
 export const percentText = (share: number): string => `${Math.floor(share * 1000 + 1e-9) / 10} %`;
 
-/** `1 flow`, `2 flows`. */
+/** `1 flow`, `2,000 flows`. */
 export function pluralText(count: number, noun: string): string {
-  return `${countText(count)} ${noun}${count === 1 ? '' : 's'}`;
+  return plainPluralText(count, noun, countText(count));
 }
 
 /** Milliseconds with the unit that keeps it short: `0.8 ms`, `240 ms`, `3.2 s`. */
-export function durationText(durationMs: number): string {
-  if (durationMs >= 1000) return `${(durationMs / 1000).toFixed(1)} s`;
+export function latencyText(durationMs: number): string {
+  if (durationMs >= 1000) return durationText(durationMs);
   return durationMs >= 10 || durationMs === 0
     ? `${Math.round(durationMs)} ms`
     : `${durationMs.toFixed(1)} ms`;
@@ -53,12 +55,6 @@ export function dateTimeText(atMs: number): string {
     String(it).padStart(2, '0'),
   );
   return `${date.getFullYear()}-${month}-${day} ${clockText(atMs)}`;
-}
-
-/** `fw1`, `fw1 and fw2`, `fw1, fw2 and fw3`. */
-export function listText(names: readonly string[]): string {
-  if (names.length < 2) return names.join('');
-  return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
 /** An address with its port; IPv6 in brackets. */

@@ -2,11 +2,12 @@ import {
   type Explanation,
   type FlowExplanation,
   isUncertain,
+  listText,
   pathText,
   survivalText,
 } from '@raftwall/admin-api/client';
 import { element, sign, withCode, wrappable } from '../common/dom.ts';
-import { countText, endText, listText, remainingText } from '../common/format.ts';
+import { countText, endText, remainingText } from '../common/format.ts';
 import { translationText } from './translation.ts';
 
 /** The answer of `raftwall explain`. */

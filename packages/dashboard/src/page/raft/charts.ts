@@ -1,6 +1,6 @@
 import uPlot from 'uplot';
 import { element } from '../common/dom.ts';
-import { compactText, durationText } from '../common/format.ts';
+import { compactText, latencyText } from '../common/format.ts';
 import type { Sample, SampleWindow } from './samples.ts';
 
 interface Line {
@@ -30,7 +30,7 @@ const CHARTS: readonly ChartOptions[] = [
       { key: 'latencyMsP50', label: 'p50' },
       { key: 'latencyMsP99', label: 'p99', isDashed: true },
     ],
-    text: durationText,
+    text: latencyText,
   },
   {
     title: 'Flows',

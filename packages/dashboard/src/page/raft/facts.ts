@@ -1,5 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { compactText, countText, durationText } from '../common/format.ts';
+import { compactText, countText, latencyText } from '../common/format.ts';
 import type { Tone } from '../common/tone.ts';
 
 /** One number or word that is worth a big letter, with what stands below it. */
@@ -44,7 +44,7 @@ function tilesOf(status: NodeStatus): Fact[] {
     },
     {
       name: 'Uncommitted',
-      value: durationText(status.capture.oldestUncommittedMs),
+      value: latencyText(status.capture.oldestUncommittedMs),
       note: 'age of the oldest',
       tone: 'plain',
     },

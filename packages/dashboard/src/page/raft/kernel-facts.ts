@@ -1,5 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { countText, durationText } from '../common/format.ts';
+import { countText, latencyText } from '../common/format.ts';
 
 /** A name and what there is to say of it. */
 export interface Note {
@@ -35,7 +35,7 @@ function comparisonText({ reconcileProgress: running, lastReconcile: last }: Nod
   const repairs = Object.entries({ created, updated, deleted })
     .filter(([, flows]) => flows > 0)
     .map(([what, flows]) => `${countText(flows)} ${what}`);
-  return `${repairs.join(', ') || 'no differences'} (${durationText(durationMs)}, ${reasonText(reason)})`;
+  return `${repairs.join(', ') || 'no differences'} (${latencyText(durationMs)}, ${reasonText(reason)})`;
 }
 
 const REASONS: ReadonlyMap<string, string> = new Map([

@@ -1,5 +1,5 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
-import { countText } from '../common/format.ts';
+import { pluralText } from '../common/format.ts';
 import type { Note } from './kernel-facts.ts';
 
 /** The cluster settings, the replicated sets, the spare links and the restore at the last boot. */
@@ -9,7 +9,7 @@ export function stateNotes({ settings, sets = [], members, restore }: NodeStatus
     ...(restore ? [{ name: 'Last boot', text: restore.description }] : []),
     ...sets.map(({ name, elements, error }) => ({
       name: `Set ${name}`,
-      text: error ?? `${countText(elements)} ${elements === 1 ? 'element' : 'elements'}`,
+      text: error ?? pluralText(elements, 'element'),
     })),
     ...members.flatMap(({ id, links = [] }) => {
       const text = links.map((it) => `${it.address} ${it.state.replace('-', ' ')}`).join(', ');

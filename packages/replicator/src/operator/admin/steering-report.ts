@@ -3,8 +3,8 @@ import { lostRounds } from '../../cluster/steering/paths.ts';
 import type { Steering } from '../../cluster/steering/steering.ts';
 import { homeBucket } from '../../cluster/steering/ties.ts';
 import { bucketCount } from '../../log/steering-map.ts';
+import { listText } from '../../wording.ts';
 import { problem } from '../health/registry/problems.ts';
-import { listText } from '../health/summary.ts';
 import type { Problem } from '../views/health.ts';
 import type { SteeringStatus } from '../views/status.ts';
 

@@ -6,7 +6,7 @@ import type { VrrpMode } from '../../options.ts';
 import { policyOf } from '../../role/modes/policies.ts';
 import { activeOf } from '../../role/state.ts';
 import { pause, until } from '../../tasks.ts';
-import { listText } from '../health/summary.ts';
+import { listText } from '../../wording.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import { requireQuorum } from './quorum.ts';

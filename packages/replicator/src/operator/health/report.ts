@@ -2,6 +2,7 @@ import { noteBytesMax } from 'raft-ts';
 import type { ReplicationOptions } from '../../options.ts';
 import type { VrrpPriority } from '../../ports.ts';
 import type { PathFault } from '../../reach/master-fault.ts';
+import { oneLine } from '../../wording.ts';
 import type { PlanKind, Problem, ProofResult } from '../views/health.ts';
 import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
 import { planKinds } from './registry/plan-kinds.ts';
@@ -61,10 +62,7 @@ const vrrpStates: readonly unknown[] = ['MASTER', 'BACKUP', 'FAULT', 'STOP', 'UN
 
 /** Text from another machine, cut short and without control characters, because it is printed on terminals. */
 export function plainText(text: string): string {
-  return text
-    .slice(0, textLengthMax)
-    .replace(/\p{Cc}+/gu, ' ')
-    .trim();
+  return oneLine(text.slice(0, textLengthMax)).trim();
 }
 
 /** By standby. They are read when a report is sent, because they have ages. */

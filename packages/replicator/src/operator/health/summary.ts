@@ -1,3 +1,4 @@
+import { listText } from '../../wording.ts';
 import type { Problem } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { LossyMode } from './report.ts';
@@ -22,12 +23,6 @@ const exceptions: Readonly<Record<LossyMode, string>> = {
   none: 'those in mode none',
   delayed: 'new ones in mode delayed',
 };
-
-/** `fw1`, `fw1 and fw2`, `fw1, fw2 and fw3`. */
-export function listText(names: readonly string[]): string {
-  if (names.length < 2) return names.join('');
-  return `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-}
 
 /**
  * Who carries the traffic, who can take over, and whether sessions would survive a failure now.

@@ -1,6 +1,6 @@
+import { listText } from '../../wording.ts';
 import type { Health } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
-import { listText } from './summary.ts';
 
 /** The ids of the reachable firewalls that are in a trial, and of those that are live. */
 function sidesOf({ members }: NodeStatus): readonly [trial: string[], live: string[]] {

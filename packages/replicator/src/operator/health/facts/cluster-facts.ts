@@ -1,9 +1,10 @@
+import { listText } from '../../../wording.ts';
 import type { PlanKind, Problem } from '../../views/health.ts';
 import type { MemberStatus, NodeStatus } from '../../views/status.ts';
 import { unintendedReasons } from '../registry/flow-kinds.ts';
 import { problem, rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
-import { type GroupTraffic, listText } from '../summary.ts';
+import type { GroupTraffic } from '../summary.ts';
 import { isInTrial, trialRemedy } from '../trial.ts';
 import { pairAdvice } from './pair.ts';
 import { priorityProblems } from './priority-problems.ts';

@@ -1,7 +1,7 @@
 import type { LinkStatus } from 'raft-ts';
+import { listText } from '../../../wording.ts';
 import type { Problem } from '../../views/health.ts';
 import { problem } from '../registry/problems.ts';
-import { listText } from '../summary.ts';
 
 /** A member whose links are all down has another problem. */
 export function linkProblems(node: string, peer: string, links: readonly LinkStatus[]): Problem[] {

@@ -1,8 +1,9 @@
+import { listText } from '../../../wording.ts';
 import type { Problem } from '../../views/health.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import { isSilent } from '../facts/quorum.ts';
 import { rowOf } from '../registry/problems.ts';
-import { type GroupTraffic, listText, survivalText } from '../summary.ts';
+import { type GroupTraffic, survivalText } from '../summary.ts';
 
 /** Why a failure now may lose sessions, as a sentence. VRRP may choose any standby, so each one needs a fresh proof. */
 export function riskOf(
