@@ -1,33 +1,20 @@
 import type { FlowView, TupleView } from '../../flows/flow-views.ts';
 import type { NodeEvent } from '../../log/event-log.ts';
 import type { Backup, BackupInfo, MemberChange } from '../../ports.ts';
-import type { Coverage, Explanation } from './coverage.ts';
+import type { ViewOf } from '../../view-of.ts';
+import type { ActivationSchema } from './activation-schema.ts';
+import type { Explanation } from './coverage.ts';
+import type { DrillReportSchema } from './drill-schema.ts';
+import type { ExpectationSchema } from './expectation-schema.ts';
 import type { Failover } from './health.ts';
-import type { MemberTraffic, NodeStatus } from './status.ts';
+import type { NodeStatus } from './status.ts';
+import type { SurveySchema } from './survey-schema.ts';
+import type { VerifySchema } from './verify-schema.ts';
 
 export type { FlowView, TupleView };
 
 /** What a helper expects of a flow's peers: a connection that will belong to the flow. */
-export interface ExpectationView {
-  readonly family: 'ipv4' | 'ipv6';
-  /** Of the expected connection, as in `FlowView`. */
-  readonly protocol: string;
-  readonly zone: number;
-  readonly expected: TupleView;
-  /** Bits of `expected` that count, in the form of addresses and ports. */
-  readonly mask: TupleView;
-  /** Original tuple of the flow that expects it. */
-  readonly master: TupleView & { readonly protocol: string };
-  readonly helper: string | null;
-  /** Number of the helper's policy. */
-  readonly class: number;
-  /** `PERMANENT`, `INACTIVE`, `USERSPACE`. */
-  readonly flags: readonly string[];
-  /** Life that it had left when the active node reported it. */
-  readonly timeoutSeconds: number;
-  /** The node whose kernel is the truth for it. */
-  readonly node: string | null;
-}
+export type ExpectationView = ViewOf<typeof ExpectationSchema>;
 
 /** All given conditions must hold; absent ones do not restrict. */
 export interface FlowQuery {
@@ -82,94 +69,21 @@ export interface FlowPage {
 }
 
 /** An activation as it was decided when it was applied (rule A3), the same on every member. */
-export interface ActivationView {
-  readonly index: number;
-  readonly group: string;
-  readonly epoch: number;
-  readonly node: string;
-  readonly accepted: boolean;
-  readonly refusedReason: string | null;
-}
-
-/** Flows that one side lacks, has too many, and has otherwise than the other. */
-interface DifferenceCounts {
-  readonly missing: number;
-  readonly extra: number;
-  readonly different: number;
-}
-
-/** One flow in which a member's kernel differs from its table, or its table from that of the reference. */
-export interface DifferenceView {
-  readonly place: 'kernel' | 'table';
-  readonly kind: 'missing' | 'extra' | 'different';
-  /** Attributes that are `different`, such as `mark`. */
-  readonly attributes: readonly string[];
-  /** As the member has it; if it is `missing`, as it should be. */
-  readonly flow: FlowView;
-}
-
-/** The counts of the report itself are of its kernel against its table. */
-export interface VerifyNodeReport extends DifferenceCounts {
-  readonly node: string;
-  /** Whether the member has said what it found; one that has not is not known to be equal. */
-  readonly answered: boolean;
-  /** Why it did not answer, if it is unreachable. */
-  readonly connectionError?: string | null;
-  /** What passes it; only in a routed cluster. */
-  readonly traffic?: MemberTraffic | null;
-  /** It is a standby in a trial. raftwall does not write its kernel, so `equal` ignores the differences there. */
-  readonly kernelIgnored?: boolean;
-  /** Key ranges, of 256, in which its table differs from that of the reference, at one log index. */
-  readonly tableRanges: number;
-  /** Its table against that of the reference, in the ranges that were compared flow by flow. */
-  readonly table: DifferenceCounts;
-  /** The first of all these, one by one; how many more there are is counted. */
-  readonly differences: readonly DifferenceView[];
-}
+export type ActivationView = ViewOf<typeof ActivationSchema>;
 
 /** Each member's kernel against its table, and the tables of the members against one another. */
-export interface VerifyReport {
-  readonly equal: boolean;
-  /** With whose table the others were compared: the active node, or the node that was asked. */
-  readonly reference: string;
-  /** Key ranges that were compared flow by flow; those beyond a bound are only counted. */
-  readonly rangesCompared: number;
-  readonly nodes: readonly VerifyNodeReport[];
-  /** `equal` is about replicated flows only; this has the others. */
-  readonly coverage?: Coverage | null;
-  readonly sets?: readonly SetVerification[];
-  /** These two are from `Health`. */
-  readonly replicatedFlowsSafe?: boolean;
-  readonly trial?: boolean;
-}
+export type VerifyReport = ViewOf<typeof VerifySchema>;
+export type VerifyNodeReport = VerifyReport['nodes'][number];
+
+/** One flow in which a member's kernel differs from its table, or its table from that of the reference. */
+export type DifferenceView = VerifyNodeReport['differences'][number];
 
 /** The elements of one set in one kernel, against the replicated ones. */
-export interface SetVerification {
-  readonly node: string;
-  readonly name: string;
-  readonly elements: number;
-  readonly missing: number;
-  readonly extra: number;
-  readonly different: number;
-  readonly error: string | null;
-}
-
-/** What a member said of its machine. */
-export interface SurveyNodeReport {
-  readonly node: string;
-  readonly answered: boolean;
-  /** Its wall clock when it answered, in milliseconds; 0 if it did not. */
-  readonly wallClockMs: number;
-  /** Settings by name: `sysctl NAME`, `config KEY`, `ruleset TABLE` (a digest), `helpers`. */
-  readonly facts: Readonly<Record<string, string>>;
-}
+export type SetVerification = NonNullable<VerifyReport['sets']>[number];
 
 /** How every member is set up (rule K15). */
-export interface SurveyReport {
-  /** How long the answers took: wall clocks cannot be compared more closely. */
-  readonly durationMs: number;
-  readonly nodes: readonly SurveyNodeReport[];
-}
+export type SurveyReport = ViewOf<typeof SurveySchema>;
+export type SurveyNodeReport = SurveyReport['nodes'][number];
 
 /** What a failover drill is to do. */
 export interface DrillRequest {
@@ -181,55 +95,15 @@ export interface DrillRequest {
   readonly returns: boolean;
 }
 
-/**
- * One planned move of a traffic group, as the node saw it that carried it before the drill. Times in milliseconds since the move was asked
- * for; null: not seen.
- */
-export interface DrillMove {
-  readonly from: string;
-  readonly to: string;
-  /** VRRP had noticed: this node was no longer, or was again, MASTER. */
-  readonly detectionMs: number | null;
-  /** The successor was the active node: its activation was applied here. */
-  readonly takeoverMs: number | null;
-  /** The first packet of the synthetic flow was answered by the successor. */
-  readonly firstPacketMs: number | null;
-  /** How long nobody had answered until then; null on the way back, where that cannot be told. */
-  readonly interruptionMs: number | null;
-}
+/** What a failover drill has shown (ADR 6). */
+export type DrillReport = ViewOf<typeof DrillReportSchema>;
 
-/** The watched sessions of one interface and address family. */
-export interface DrillInterface {
-  /** On the node that had the traffic before the drill. */
-  readonly name: string;
-  readonly family: 'ipv4' | 'ipv6';
-  readonly sessions: number;
-  /** How many went on through the target in both directions. */
-  readonly continued: number;
-  readonly result: DrillTraffic['result'];
-}
+/** One planned move of a traffic group, as the node saw it that carried it before the drill. A time is null if it was not seen. */
+export type DrillMove = DrillReport['moves'][number];
 
 /** Whether the live sessions went on through the target of a drill. */
-export interface DrillTraffic {
-  readonly result: 'passed' | 'failed' | 'untested';
-  readonly message: string;
-  readonly interfaces: readonly DrillInterface[];
-}
-
-/** What a failover drill has shown (ADR 6). */
-export interface DrillReport {
-  readonly group: string;
-  /** Where the synthetic flow went; null without VRRP. */
-  readonly virtualAddress: string | null;
-  /** There, and back. */
-  readonly moves: readonly DrillMove[];
-  /** Whether the traffic is again where it was. */
-  readonly returned: boolean;
-  /** One sentence on what went wrong or could not be measured, else null. */
-  readonly remark: string | null;
-  /** Absent before release 0.5.0. */
-  readonly traffic?: DrillTraffic;
-}
+export type DrillTraffic = NonNullable<DrillReport['traffic']>;
+export type DrillInterface = DrillTraffic['interfaces'][number];
 
 /** What the admin API needs of a running node. What it refuses it rejects with a `RefusalError`. */
 export interface AdminPort {
