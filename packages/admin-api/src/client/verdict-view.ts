@@ -7,14 +7,7 @@ export { durationText, outageText } from './duration-text.ts';
 
 /** Never `ok` while sessions are not safe, although the alarm may still wait. */
 export function verdictLevel({ severity, sessionsSafe }: Health): Health['severity'] {
-  return severity === 'ok' && sessionsSafe === false ? 'warning' : severity;
-}
-
-/** Whether the share of replicated flows may be shown as the share that survives. Older releases report less. */
-export function isShareCertain(
-  verdict: Pick<Health, 'sessionsSafe' | 'replicatedFlowsSafe'> = {},
-): boolean {
-  return verdict.replicatedFlowsSafe ?? verdict.sessionsSafe ?? true;
+  return severity === 'ok' && !sessionsSafe ? 'warning' : severity;
 }
 
 /** All planned work in one line: the changes, the protection of sessions, and the next deadline. null if there is none. */

@@ -10,7 +10,7 @@ export function registerProblemMetrics(registry: Registry, node: Pick<AdminPort,
     registers: [registry],
     collect() {
       this.reset();
-      for (const { code, severity, member, inProgress } of node.status().health?.problems ?? []) {
+      for (const { code, severity, member, inProgress } of node.status().health.problems) {
         if (!inProgress) this.set({ code, severity, member: member ?? '' }, 1);
       }
     },
@@ -20,7 +20,7 @@ export function registerProblemMetrics(registry: Registry, node: Pick<AdminPort,
     help: 'Planned changes in progress that explain a problem, such as a restart, a transfer or a drain',
     registers: [registry],
     collect() {
-      this.set(node.status().health?.planned?.length ?? 0);
+      this.set(node.status().health.planned?.length ?? 0);
     },
   });
   new Gauge({
@@ -30,7 +30,7 @@ export function registerProblemMetrics(registry: Registry, node: Pick<AdminPort,
     registers: [registry],
     collect() {
       this.reset();
-      for (const { code, member } of node.status().health?.advice ?? []) {
+      for (const { code, member } of node.status().health.advice ?? []) {
         this.set({ code, member: member ?? '' }, 1);
       }
     },

@@ -21,7 +21,7 @@ export function registerProofMetrics(registry: Registry, node: Pick<AdminPort, '
     help: '1 if every standby that can take over has a fresh proof, and no problem puts sessions at risk',
     registers: [registry],
     collect() {
-      this.set(Number(node.status().health?.sessionsSafe ?? false));
+      this.set(Number(node.status().health.sessionsSafe));
     },
   });
   for (const [field, name, help] of times) {

@@ -39,7 +39,7 @@ export function addHealthRoutes(app: App, { node }: RouteContext): void {
     ({ query }) => {
       const { ready, notReadyReason, health, node: self } = node.status();
       if (!ready) throw new ProblemError('not-ready', notReadyReason ?? 'The node is not ready');
-      const own = health?.problems.find((it) => it.member === self && it.severity === 'error');
+      const own = health.problems.find((it) => it.member === self && it.severity === 'error');
       // The code alone: this route needs no token, and a message may name files.
       if (query.strict && own)
         throw new ProblemError('not-ready', `This node has the problem ${own.code}`);

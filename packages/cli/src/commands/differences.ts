@@ -5,7 +5,7 @@ export async function warnOfDifferences({
   client,
   terminal,
 }: Pick<CommandContext, 'client' | 'terminal'>): Promise<void> {
-  for (const { code, message } of (await client.status()).health?.problems ?? []) {
+  for (const { code, message } of (await client.status()).health.problems) {
     if (
       /-differ$|^(?:proof-failed|foreign-queue|comparison-incomplete|vrrp-priorities|asymmetric-mismatch)$/.test(
         code,

@@ -67,19 +67,14 @@ async function printUntilStopped<T>(
   }
 }
 
-function summary(status: NodeStatus): string {
-  const { health } = status;
-  if (health) {
-    const problems = groupedProblems(health).flatMap((it) => [
-      `${it.severity}: ${it.message} [${it.code}]`,
-      ...it.consequences.map(({ message, code }) => `  effect: ${message} [${code}]`),
-    ]);
-    const planned = plannedText(health);
-    if (planned !== null) problems.push(`planned: ${planned}`);
-    return [health.summary, ...problems].join('\n');
-  }
-  const readiness = status.ready ? 'ready' : `not ready (${status.notReadyReason ?? '?'})`;
-  return `${status.node} is ${readiness}, leader ${status.leader ?? 'none'}, active ${status.active ?? 'none'}, ${status.flows} flows`;
+function summary({ health }: NodeStatus): string {
+  const problems = groupedProblems(health).flatMap((it) => [
+    `${it.severity}: ${it.message} [${it.code}]`,
+    ...it.consequences.map(({ message, code }) => `  effect: ${message} [${code}]`),
+  ]);
+  const planned = plannedText(health);
+  if (planned !== null) problems.push(`planned: ${planned}`);
+  return [health.summary, ...problems].join('\n');
 }
 
 /** `[NEW]`, `[UPDATE]` and `[DESTROY]` stand right in ten columns, as conntrack(8) has them. */

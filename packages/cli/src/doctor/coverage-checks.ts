@@ -17,7 +17,7 @@ export function coverageChecks({ coverage, active, health, trial }: NodeStatus):
   }
   // The daemon has judged whether the unintended classes together are a risk.
   const judged =
-    health?.problems.find(({ code }) => code === 'flows-not-replicated')?.reason ?? null;
+    health.problems.find(({ code }) => code === 'flows-not-replicated')?.reason ?? null;
   const troubles = coverage.classes.map((it) =>
     failed('flows-not-replicated', unintendedReasons.includes(it.reason) ? judged : 'tolerated', {
       found: `${classText(it)}, for example: ${flowLine(it.example)}`,
@@ -27,5 +27,5 @@ export function coverageChecks({ coverage, active, health, trial }: NodeStatus):
   );
   // Without a standby the daemon reports a problem of its own.
   if (!coverage.hasStandby) return troubles;
-  return orOk('coverage.flows', troubles, coverageText(coverage, health?.sessionsSafe));
+  return orOk('coverage.flows', troubles, coverageText(coverage, health.sessionsSafe));
 }

@@ -159,9 +159,7 @@ async function explainedStatus(client: AdminClient, pause: Pause): Promise<NodeS
   for (let waitedMs = 0; ; waitedMs += pollMs) {
     const status = await client.status();
     const isPending =
-      status.members.length > 1 &&
-      status.health?.severity !== 'error' &&
-      hasUnexplainedRisk(status);
+      status.members.length > 1 && status.health.severity !== 'error' && hasUnexplainedRisk(status);
     if (!isPending || waitedMs >= alarmWaitMsMax) return status;
     await pause(pollMs);
   }

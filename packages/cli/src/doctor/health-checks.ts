@@ -12,7 +12,7 @@ export function withHealth(
   status: NodeStatus,
   node: string | undefined,
 ): Finding[] {
-  const { problems } = status.health!;
+  const { problems } = status.health;
   const inProgress = problems.filter((it) => it.inProgress);
   const kept = findings.filter((finding) => !inProgress.some((it) => isSame(it, finding, node)));
   const added = problems.filter(
@@ -29,7 +29,7 @@ export function withHealth(
 
 /** Sessions are not protected, and neither a problem, a planned change nor a trial gives the reason. */
 export function hasUnexplainedRisk({ health, trial }: NodeStatus): boolean {
-  if (health?.sessionsSafe !== false || trial || health.planned !== undefined) return false;
+  if (health.sessionsSafe || trial || health.planned !== undefined) return false;
   return !health.problems.some((it) => rowOf(it).risksSessions);
 }
 
@@ -62,7 +62,7 @@ function passedChecks({
 }
 
 function verdictChecks(status: NodeStatus): Finding[] {
-  const { planned, sessionsSafe, summary = '' } = status.health ?? {};
+  const { planned, sessionsSafe, summary } = status.health;
   if (planned !== undefined) {
     const verdict = `Sessions are ${sessionsSafe ? '' : 'not '}protected meanwhile.`;
     const found = [...planned.map(({ message }) => message), verdict].join(' ');

@@ -27,11 +27,11 @@ export function surveyChecks({ nodes }: SurveyReport, { health }: NodeStatus): F
   const named = nodes.map(({ node }) => node).join(', ');
   const facts = [...new Set(nodes.flatMap((it) => Object.keys(it.facts)))];
   const scopeOf = (prefix: string): string =>
-    prefix === 'ruleset ' && health?.advice?.some(({ code }) => code === 'local-difference')
+    prefix === 'ruleset ' && health.advice?.some(({ code }) => code === 'local-difference')
       ? ' for forwarded traffic'
       : '';
   const passed = comparisons
-    .filter(([check]) => !health?.problems.some((it) => checkOf(it) === check))
+    .filter(([check]) => !health.problems.some((it) => checkOf(it) === check))
     .map(([check, prefix]) =>
       ok(
         check,

@@ -2,7 +2,6 @@ import {
   durationText,
   groupedAdvice,
   groupedProblems,
-  isShareCertain,
   type MemberStatus,
   type NodeStatus,
   plannedText,
@@ -25,7 +24,7 @@ export function statusText(
   isBrief = false,
 ): string {
   // No detail is red unless the verdict is.
-  const worst = (status.health?.severity ?? 'error') === 'error' ? 'bad' : 'warn';
+  const worst = status.health.severity === 'error' ? 'bad' : 'warn';
   const paint: Paint = (style, text) => styled(terminal, style === 'bad' ? worst : style, text);
   const ready = status.ready
     ? paint('good', 'yes')
@@ -51,9 +50,7 @@ export function statusText(
   return `${healthText(status, paint, isBrief)}${membersText(status.members, status.quorum)}\n${trafficText(status)}${groupsText(status)}${pairs(entries)}`;
 }
 
-/** A daemon of release 0.1.0 reports no health. */
 function healthText({ health }: NodeStatus, paint: Paint, isBrief: boolean): string {
-  if (health === undefined) return '';
   const problems = groupedProblems(health).map(
     ({ code, severity, message, cause, remedy, consequences }) =>
       [
@@ -93,8 +90,8 @@ function pathEntries(status: NodeStatus): [string, string][] {
 }
 
 function coverageEntry({ coverage, health, trial }: NodeStatus, paint: Paint): [string, string][] {
-  if (!coverage || trial || health?.trial) return [];
-  const isSafe = isShareCertain(health);
+  if (!coverage || trial || health.trial) return [];
+  const isSafe = health.replicatedFlowsSafe;
   const hint = coverage.classes.length === 0 ? '' : '; `raftwall doctor` names the others';
   return [
     [
@@ -242,10 +239,10 @@ export function membersText(members: readonly MemberStatus[], hasQuorum = true):
 }
 
 function stateCells(
-  { role, state, witness, ready, vrrp = {}, lag, behind, trial }: MemberStatus,
+  { role, state, witness, ready, vrrp, lag, behind, trial }: MemberStatus,
   hasQuorum: boolean,
 ): string[] {
-  const active = state === undefined ? '-' : state === 'active' ? 'yes' : 'no';
+  const active = state === 'active' ? 'yes' : 'no';
   const states = Object.entries(vrrp);
   return [
     role,
@@ -259,7 +256,6 @@ function stateCells(
 function connectionText({ reachable, connectionError, lastContactMs }: MemberStatus): string {
   if (reachable) return connectionError ?? 'ok';
   const error = connectionError ?? 'unreachable';
-  if (lastContactMs === undefined) return error;
   if (lastContactMs === null) return `${error}; no contact since startup`;
   return `${error}; last contact ${ageText(lastContactMs)} ago`;
 }

@@ -1,4 +1,4 @@
-import { isShareCertain, pluralText, type VerifyReport } from '@raftwall/admin-api/client';
+import { pluralText, type VerifyReport } from '@raftwall/admin-api/client';
 import { classLines, coverageText, forecastText } from './coverage-text.ts';
 import { flowLine } from './flow-line.ts';
 import { table } from './table.ts';
@@ -46,7 +46,7 @@ function setLines({ sets = [], nodes }: VerifyReport): string[] {
 function coverageLines(report: VerifyReport): string[] {
   const { coverage, equal, trial } = report;
   if (!coverage) return [];
-  const isSafe = equal && isShareCertain(report);
+  const isSafe = equal && report.replicatedFlowsSafe === true;
   return [
     trial ? forecastText(coverage, isSafe) : coverageText(coverage, isSafe),
     ...coverage.classes.flatMap(classLines),

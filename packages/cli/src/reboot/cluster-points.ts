@@ -14,7 +14,7 @@ const fileCodes = ['config-changed', 'keepalived-misconfigured'];
 
 /** The problems that matter for a reboot of this member. */
 export function problemPoints(status: NodeStatus): Point[] {
-  const problems = status.health?.problems ?? [];
+  const { problems } = status.health;
   const points = problems.flatMap((problem) => {
     const result = weightOf(problem, status);
     return result === null ? [] : point(result, `${problem.message} [${problem.code}]`);

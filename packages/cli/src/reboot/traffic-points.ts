@@ -3,7 +3,7 @@ import { type Point, point } from './verdict.ts';
 
 /** The other firewalls that carry traffic. */
 export function successorsOf({ node, health, groups, members }: NodeStatus): string[] {
-  const named = (health?.carriers ?? []).filter((id) => id !== node);
+  const named = health.carriers.filter((id) => id !== node);
   // In a routed cluster, a firewall counts as a carrier only after it has forwarded packets.
   const ids = named.length > 0 ? named : groups.map(({ active }) => active);
   return members
@@ -35,7 +35,7 @@ function groupObstacles(
     return [point('stop', `${node} still carries ${traffic}. Run \`raftwall status\`.`)];
   }
   const carrier = members.find(({ id }) => id === active);
-  if (carrier?.reachable && (carrier.vrrp?.[name] ?? 'MASTER') === 'MASTER') return [];
+  if (carrier?.reachable && (carrier.vrrp[name] ?? 'MASTER') === 'MASTER') return [];
   return [
     point('stop', `No other firewall is known to carry ${traffic}. Run \`raftwall status\`.`),
   ];

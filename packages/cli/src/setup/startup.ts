@@ -108,7 +108,7 @@ export async function activateKeepalived(
 async function isReloadDue(config: DaemonConfig): Promise<boolean> {
   const { health, node } = await clientOf(config).status();
   return (
-    health?.problems.some(
+    health.problems.some(
       (it) => /^(fifo|track-file)-unused$/.test(it.code) && it.member === node,
     ) ?? false
   );
@@ -123,7 +123,7 @@ export async function settle(config: DaemonConfig): Promise<void> {
     const status = await clientOf(config)
       .status()
       .catch(() => null);
-    if (!status?.health?.problems.some(({ code }) => passing.test(code))) return;
+    if (!status?.health.problems.some(({ code }) => passing.test(code))) return;
     await sleep(pollMs);
   }
 }

@@ -63,6 +63,6 @@ function peersOf(status: NodeStatus | null, group: string): readonly Peer[] {
       id,
       isReady: ready === true && reachable === true,
       isActive: id === active,
-      placement: vrrpPriorities?.[group],
+      placement: vrrpPriorities[group],
     }));
 }

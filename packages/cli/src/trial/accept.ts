@@ -55,7 +55,7 @@ export function accept(options: CommonOptions): Run {
       true,
       stops ? [] : await conntrackdPorts(machine.conntrackdFile),
     );
-    const risks = (status.health?.problems ?? []).filter(({ code }) =>
+    const risks = status.health.problems.filter(({ code }) =>
       /^(rules|sets|vips)-differ$|^flows-not/.test(code),
     );
     const notes = [
@@ -105,7 +105,7 @@ function orderRefusal({ config, machine }: Member, status: NodeStatus): CommandE
       `Run raftwall trial accept on ${idsText(first)} first.`,
     );
   const unfinished = backups.filter(
-    ({ ready, vrrpPriorities = {} }) => !ready || Object.keys(vrrpPriorities).length === 0,
+    ({ ready, vrrpPriorities }) => !ready || Object.keys(vrrpPriorities).length === 0,
   );
   if (unfinished.length === 0) return null;
   return new CommandError(

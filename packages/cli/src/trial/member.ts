@@ -34,7 +34,7 @@ export function otherFirewalls({ members, node }: NodeStatus): readonly MemberSt
   return members.filter(({ id, witness }) => id !== node && !witness);
 }
 
-export function isMaster({ vrrp = {} }: MemberStatus): boolean {
+export function isMaster({ vrrp }: MemberStatus): boolean {
   return Object.values(vrrp).includes('MASTER');
 }
 

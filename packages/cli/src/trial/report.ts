@@ -1,6 +1,5 @@
 import {
   type AdminClient,
-  isShareCertain,
   type NodeStatus,
   plannedText,
   RefusedError,
@@ -29,24 +28,24 @@ export function report(options: MachineOptions): Run {
     // Before the survey, whose dump would count as cost.
     const facts = await client.trial();
     const status = await freshStatus(client);
-    const { coverage = null, health, members } = status;
+    const { coverage, health, members } = status;
     const firewalls = members.filter(({ witness }) => !witness);
-    const problems = (health?.problems ?? []).filter(
+    const problems = health.problems.filter(
       ({ code, inProgress }) => !inProgress && code !== 'flows-not-replicated',
     );
     const result: TrialReport = {
       node: status.node,
       firewalls: firewalls.map(({ id }) => id),
       share: coverage?.forwarded && status.quorum ? coverage.replicated / coverage.forwarded : null,
-      replicatedFlowsSafe: isShareCertain(health),
-      planned: health ? plannedText(health) : null,
+      replicatedFlowsSafe: health.replicatedFlowsSafe,
+      planned: plannedText(health),
       forwarded: coverage?.forwarded ?? 0,
       replicated: coverage?.replicated ?? 0,
       lost: coverage?.classes ?? [],
       differences: problems.filter(({ code }) => differenceCode.test(code)),
       problems: problems.filter(({ code }) => !differenceCode.test(code)),
       untested: untestedTexts(status).map((it) => `${it}.`),
-      advice: health?.advice ?? [],
+      advice: health.advice ?? [],
       costs: facts.map(({ priorities: _, ...cost }) => ({
         ...cost,
         settled: cost.seconds >= settledSeconds,

@@ -847,7 +847,7 @@ it('pki makes an authority and certificates without a daemon', async () => {
 describe('coverage', () => {
   it('status gives the share, and verify the classes with an example and the remedy', async () => {
     node.current = sampleStatus({ coverage: sampleCoverage() });
-    node.report = { ...node.report, coverage: sampleCoverage() };
+    node.report = { ...node.report, coverage: sampleCoverage(), replicatedFlowsSafe: true };
     const share =
       '75 % of flows would survive a failover (30 of 40 forwarded flows are replicated)';
     expect((await raftwall('status')).stdout).toContain(`coverage  ${share}`);

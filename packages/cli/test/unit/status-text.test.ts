@@ -86,11 +86,6 @@ it('A6 several traffic groups are told apart', () => {
   expect(text).toMatch(/^red +fw2 +2 +- +-$/m);
 });
 
-it('a daemon of release 0.1.0, which reports no health, still has a status', () => {
-  const { health: _, ...status } = sampleStatus();
-  expect(statusText(status, { isInteractive: false })).toMatch(/^MEMBER .*\nleader +fw1/s);
-});
-
 it('verify does not call members unequal because one is dead', () => {
   const dead = { ...silentReport, node: 'fw3', connectionError: 'connection refused' };
   const nodes = [{ ...silentReport, answered: true }, dead];

@@ -101,7 +101,7 @@ describe('on a terminal', () => {
     await expect.poll(() => terminal.text, POLL).toContain('EVENTS\n1970-01-01');
     expect(terminal.lines).toContain('leader   fw1 (term 3)');
     expect(terminal.lines).toContain('active   fw1 (epoch 2)');
-    expect(terminal.text).toMatch(/^fw2 +10\.77\.0\.2:7650 +follower +- +yes +- +1 +- +ok$/m);
+    expect(terminal.text).toMatch(/^fw2 +10\.77\.0\.2:7650 +follower +no +yes +- +1 +- +ok$/m);
     await expect.poll(() => terminal.text, POLL).toContain('rates    0.0 kernel events');
     node.current = sampleStatus({ leader: 'fw2', active: 'fw2', epoch: 3, role: 'follower' });
     node.emit(event('fw2 leads'));

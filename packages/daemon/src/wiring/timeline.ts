@@ -60,7 +60,7 @@ export class TimelineParts {
   check(status: NodeStatus, admin: Admin): void {
     this.#memberEvents?.check(admin);
     if (!this.#isStopping)
-      this.#problems.check(admin.board.alarms, status.health?.problems ?? [], performance.now());
+      this.#problems.check(admin.board.alarms, status.health.problems, performance.now());
   }
 
   noteReload(before: DaemonConfig): void {

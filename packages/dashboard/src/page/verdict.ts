@@ -29,13 +29,6 @@ const TONES = { ok: 'good', warning: 'warning', error: 'bad' } as const;
 
 /** The node's own health, so that the page cannot disagree with `raftwall status`. */
 export function verdictOf({ health }: NodeStatus): Verdict {
-  if (health === undefined) {
-    return {
-      tone: 'warning',
-      headline: 'This node runs another release. Reload the page.',
-      reasons: [],
-    };
-  }
   const reasons = groupedProblems(health).map((it) => ({
     ...reasonOf(it),
     consequences: it.consequences.map(reasonOf),

@@ -69,7 +69,7 @@ describe('what the page shows', () => {
     ];
     server.node.current = {
       ...server.node.current,
-      steering: { buckets: 120, revision: 1, owners },
+      steering: { buckets: 120, revision: 1, home: null, tiedBuckets: 0, owners },
     };
     await skipToNextPoll(page);
     await expect

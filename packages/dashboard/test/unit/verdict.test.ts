@@ -66,8 +66,9 @@ it('a dead firewall is not shown as carrying the traffic', () => {
 
 it('a member has one state, and the worst of them is shown', () => {
   const [member] = statusWith().members;
+  const empty = { carriers: [], standbys: [], problems: [] };
   const stateOf = (changes: Partial<MemberStatus>, health = {}) =>
-    memberState({ ...member!, ...changes }, { health }).text;
+    memberState({ ...member!, ...changes }, { health: { ...empty, ...health } }).text;
   expect(stateOf({}, { standbys: ['fw1'] })).toBe('can take over');
   expect(stateOf({})).toBe('cannot take over');
   expect(stateOf({ ready: false }, { carriers: ['fw1'] })).toBe('carries the traffic');

@@ -2,8 +2,7 @@ import type { Health, HealthProblem } from '@raftwall/admin-api/client';
 import type { Tone } from './tone.ts';
 
 /** The verdict's problems that concern a member which carries no traffic, errors first. Those of planned work are left out. */
-export function problemsOf(id: string, health: Health | undefined): HealthProblem[] {
-  const { problems = [], carriers = [] } = health ?? {};
+export function problemsOf(id: string, { problems, carriers }: Health): HealthProblem[] {
   return problems.filter((it) => !it.inProgress && concerns(it, id, carriers));
 }
 

@@ -47,7 +47,7 @@ function problemLine(problem: HealthProblem): HTMLElement {
 }
 
 function factsOf({ member, status }: CardModel): string[] {
-  const { id, vrrp = {}, traffic, version } = member;
+  const { id, vrrp, traffic, version } = member;
   const facts = Object.entries(vrrp).map(([group, state]) =>
     status.groups.length > 1 ? `${group}: ${state}` : state,
   );
@@ -63,7 +63,7 @@ function factsOf({ member, status }: CardModel): string[] {
 }
 
 function uncheckedNetworks(model: CardModel): HTMLElement[] {
-  const { addresses = [] } = model.member;
+  const { addresses } = model.member;
   const note = element('p', { class: 'note' }, whyUnchecked(model));
   if (addresses.length === 0) return [note];
   return [

@@ -14,7 +14,7 @@ export function memberState(
   { id, reachable, witness, trial }: MemberStatus,
   { health }: NodeStatus,
 ): MemberState {
-  const { carriers = [], standbys = [], planned = [] } = health ?? {};
+  const { carriers, standbys, planned = [] } = health;
   const plans = planned.filter(({ member }) => member === id).map(({ kind }) => kind);
   if (!reachable) return { tone: plans.includes('stop') ? 'warning' : 'bad', text: 'unreachable' };
   if (witness) return usableState('reachable', problemsOf(id, health));

@@ -30,7 +30,7 @@ function lostClass({ flows, cause, example }: Coverage['classes'][number]): HTML
 
 function proofTexts({ members, health }: NodeStatus): string[] {
   return members.flatMap(({ id, proof }) => {
-    if (proof?.state !== 'fresh' || !health?.standbys.includes(id)) return [];
+    if (proof?.state !== 'fresh' || !health.standbys.includes(id)) return [];
     return `The copies on ${id} were checked ${remainingText((proof.ageMs ?? 0) / 1000)} ago.`;
   });
 }

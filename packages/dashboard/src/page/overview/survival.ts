@@ -1,4 +1,4 @@
-import { type Coverage, isShareCertain, type NodeStatus } from '@raftwall/admin-api/client';
+import type { Coverage, NodeStatus } from '@raftwall/admin-api/client';
 import { countText, percentText, pluralText } from '../common/format.ts';
 import type { Tone } from '../common/tone.ts';
 
@@ -11,16 +11,16 @@ export interface Survival {
 
 /** It never promises more than the verdict, and is red only if the verdict is. */
 export function survivalOf({ coverage, health, trial }: NodeStatus): Survival {
-  const worst = health?.severity === 'error' ? 'bad' : 'warning';
+  const worst = health.severity === 'error' ? 'bad' : 'warning';
   const counts = coverage ? [replicatedText(coverage)] : [];
-  if (trial || health?.trial) {
+  if (trial || health.trial) {
     return {
       tone: 'plain',
       value: 'in a trial',
       notes: ['Run `raftwall trial report` for a forecast.', ...counts],
     };
   }
-  if (health?.standbys.length === 0) {
+  if (health.standbys.length === 0) {
     return {
       tone: worst,
       value: 'at risk',
@@ -34,7 +34,7 @@ export function survivalOf({ coverage, health, trial }: NodeStatus): Survival {
       notes: ['The sessions have not been counted yet.'],
     };
   }
-  if (!isShareCertain(health)) {
+  if (!health.replicatedFlowsSafe) {
     return {
       tone: 'warning',
       value: 'not proven',

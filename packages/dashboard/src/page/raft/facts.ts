@@ -12,7 +12,7 @@ export interface Fact {
 
 /** What the node knows, in the order of its weight. No tile is red unless the verdict is. */
 export function factsOf(status: NodeStatus): Fact[] {
-  const worst = status.health?.severity === 'error' ? 'bad' : 'warning';
+  const worst = status.health.severity === 'error' ? 'bad' : 'warning';
   return tilesOf(status).map((it) => (it.tone === 'bad' ? { ...it, tone: worst } : it));
 }
 
@@ -53,7 +53,7 @@ function tilesOf(status: NodeStatus): Fact[] {
 
 /** The one MASTER while there is no quorum, as after a pair's failover. The verdict names the problem, so the tiles do not repeat it. */
 function loneCarrierOf({ quorum, health }: NodeStatus): string | null {
-  return !quorum && health?.carriers.length === 1 ? health.carriers[0]! : null;
+  return !quorum && health.carriers.length === 1 ? health.carriers[0]! : null;
 }
 
 function nodeFact(status: NodeStatus, carrier: string | null): Fact {

@@ -14,7 +14,7 @@ const TONES = {
 /** The rows of the members' table. */
 export function memberRows(status: NodeStatus): HTMLTableRowElement[] {
   return status.members.map((member) => {
-    const { id, role, reachable, vrrp = {}, lag = null, state = 'unknown' } = member;
+    const { id, role, reachable, vrrp, lag, state } = member;
     const own = id === status.node ? [element('small', {}, ' this node')] : [];
     const cell = (label: string, content: string, kind = ''): HTMLTableCellElement =>
       element('td', { 'data-label': label, class: kind }, content);
@@ -34,7 +34,7 @@ export function memberRows(status: NodeStatus): HTMLTableRowElement[] {
   });
 }
 
-function stateBadge({ id, state = 'unknown' }: MemberStatus, { health }: NodeStatus): HTMLElement {
+function stateBadge({ id, state }: MemberStatus, { health }: NodeStatus): HTMLElement {
   const problems = state === 'standby' ? problemsOf(id, health) : [];
   if (problems.length > 0) return badge(worstTone(problems), 'standby, with a problem');
   return badge(TONES[state], state.replace('-', ' '));
@@ -52,7 +52,7 @@ function connectionText({
   address,
   reachable,
   connectionError,
-  lastContactMs = null,
+  lastContactMs,
 }: MemberStatus): string {
   if (!connectionError) return address;
   const age = lastContactText(lastContactMs);

@@ -76,12 +76,12 @@ export class Explainer {
     return {
       matched: count,
       flows: unpackFlows(flows).map((flow, at) =>
-        survivalOf({ ...alone, ...factsOf(flow, node), reason: reasons[at] ?? null }, health!),
+        survivalOf({ ...alone, ...factsOf(flow, node), reason: reasons[at] ?? null }, health),
       ),
       unanswered: members
         .map(({ id }) => id)
         .filter((id) => id !== node && !isWitness(state.member(id))),
-      ...(health?.trial && { trial: true }),
+      ...(health.trial && { trial: true }),
     };
   }
 
@@ -112,7 +112,7 @@ export class Explainer {
       const standbys = standbysOf(active, status, state);
       const paths = new Map(findings.map(({ id, byFlow }) => [id, byFlow[at] ?? null]));
       const found = { ...factsOf(flow, active), reason, members: holders, standbys, paths };
-      const it = survivalOf(found, health!);
+      const it = survivalOf(found, health);
       const steered = this.#node.parts.firewall?.context?.steering()?.ownerOf(flow);
       return isRouted ? { ...it, ...steered, path: pathOf(holders, seenBy) } : it;
     });
@@ -120,7 +120,7 @@ export class Explainer {
       matched: matches.reduce((sum, { count }) => sum + count, 0),
       flows,
       unanswered: firewalls.map(({ id }) => id).filter((id) => !has.has(id)),
-      ...(health?.trial && { trial: true }),
+      ...(health.trial && { trial: true }),
     };
   }
 

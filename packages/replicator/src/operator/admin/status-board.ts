@@ -18,7 +18,7 @@ import { emptyMemory, healthOf, judge } from '../health/judge/judge.ts';
 import { problem } from '../health/registry/problems.ts';
 import { decodeReport, encodeReport, lossyModesOf, type Report } from '../health/report.ts';
 import type { Health, Problem } from '../views/health.ts';
-import type { GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
+import type { BareStatus, GroupStatus, MemberStatus, NodeStatus } from '../views/status.ts';
 import type { AdministeredNode, KernelSide } from './administered-node.ts';
 
 /** The comparison of the members' rules and settings. */
@@ -57,7 +57,7 @@ interface Received extends ReportedProofs {
 
 /** What this node knows at one moment, before it is judged. */
 interface Reading {
-  readonly status: NodeStatus;
+  readonly status: BareStatus;
   readonly evidence: Evidence;
   readonly own: Report;
   readonly masters: MasterTimes;
@@ -391,6 +391,7 @@ export class StatusBoard {
       lastContactMs: isSelf ? 0 : (contact?.silentMs ?? null),
       connectionError: connection?.error ?? null,
       traffic: report?.traffic ?? null,
+      proof: null,
       ...(report?.trial && { trial: true }),
       ...(links.length > 0 && { links }),
       ...(paths && { paths }),

@@ -45,15 +45,15 @@ export function completeReport(
   sets: readonly SetVerification[],
   status: NodeStatus,
 ): VerifyReport {
-  const { coverage = null, health } = status;
+  const { coverage, health } = status;
   const nodes = report.nodes.map((it) => withMemberStatus(it, status));
   return {
     ...report,
     equal: isEqual(nodes, sets),
     nodes,
     coverage,
-    replicatedFlowsSafe: health?.replicatedFlowsSafe === true,
-    ...(health?.trial && { trial: true }),
+    replicatedFlowsSafe: health.replicatedFlowsSafe,
+    ...(health.trial && { trial: true }),
     ...(sets.length > 0 && { sets }),
   };
 }
@@ -72,7 +72,7 @@ function withMemberStatus(
     ...report,
     ...(routed && { traffic }),
     ...(!report.answered && connectionError && { connectionError }),
-    ...(health?.trial && trial && isStandby && { kernelIgnored: true }),
+    ...(health.trial && trial && isStandby && { kernelIgnored: true }),
   };
 }
 

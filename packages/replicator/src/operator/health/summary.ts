@@ -1,6 +1,6 @@
 import { listText } from '../../wording.ts';
 import type { Problem } from '../views/health.ts';
-import type { NodeStatus } from '../views/status.ts';
+import type { BareStatus } from '../views/status.ts';
 import type { LossyMode } from './report.ts';
 
 /** Where the traffic of one group is. */
@@ -31,7 +31,7 @@ const exceptions: Readonly<Record<LossyMode, string>> = {
  */
 export function summaryOf(
   groups: readonly GroupTraffic[],
-  status: NodeStatus,
+  status: BareStatus,
   risk: string | null,
   routed: readonly string[] = [],
 ): string {
@@ -75,7 +75,7 @@ function activeText({ name, active, carriers }: GroupTraffic, groups: number): s
 
 function standbyText(
   { carriers, standbys }: GroupTraffic,
-  { quorum, members }: NodeStatus,
+  { quorum, members }: BareStatus,
 ): string {
   if (standbys.length > 0) return `${listText(standbys)} can take over.`;
   // A standby that is ready has a quorum, so it is this node that is cut off.
@@ -83,7 +83,7 @@ function standbyText(
   return isCutOff ? 'This node cannot tell who can take over.' : 'No standby can take over.';
 }
 
-function vacancyText({ active }: GroupTraffic, traffic: string, { members }: NodeStatus): string {
+function vacancyText({ active }: GroupTraffic, traffic: string, { members }: BareStatus): string {
   const unknown = members.filter(({ reachable, witness }) => !reachable && !witness);
   if (unknown.length === 0) return `No firewall is known to carry ${traffic}.`;
   const isLost = unknown.some(({ id }) => id === active);
@@ -94,7 +94,7 @@ function vacancyText({ active }: GroupTraffic, traffic: string, { members }: Nod
   return `No reachable firewall carries ${traffic}. ${last}`;
 }
 
-export function survivalText(groups: readonly GroupTraffic[], { coverage }: NodeStatus): string {
+export function survivalText(groups: readonly GroupTraffic[], { coverage }: BareStatus): string {
   // The coverage does not count the flows that their mode leaves out.
   const modes = [...new Set(groups.flatMap(({ lossyModes }) => lossyModes))];
   const except =

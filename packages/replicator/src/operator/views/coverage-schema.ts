@@ -36,9 +36,7 @@ export const CoverageSchema = Type.Object({
 });
 
 /** The field `coverage` of a status and of a verification. */
-export const CoverageField = Type.Optional(
-  Type.Union([Type.Null(), CoverageSchema], {
-    description:
-      'How many of the forwarded flows would survive a failover now; null until an active node has reported it.',
-  }),
-);
+export const CoverageField = Type.Union([Type.Null(), CoverageSchema], {
+  description:
+    'How many of the forwarded flows would survive a failover now; null until an active node has reported it.',
+});

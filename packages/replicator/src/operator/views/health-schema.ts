@@ -3,12 +3,10 @@ import { Nullable, OneOf } from './schema-parts.ts';
 
 /** Of the health and of a verification. */
 export const forecastFields = {
-  replicatedFlowsSafe: Type.Optional(
-    Type.Boolean({
-      description:
-        'The replicated flows would survive a failure now. In a trial: after `raftwall trial accept`.',
-    }),
-  ),
+  replicatedFlowsSafe: Type.Boolean({
+    description:
+      'The replicated flows would survive a failure now. In a trial: after `raftwall trial accept`.',
+  }),
   trial: Type.Optional(Type.Boolean({ description: 'All reachable firewalls are in a trial.' })),
 };
 
@@ -61,12 +59,10 @@ export const HealthSchema = Type.Object(
       description:
         'Who carries the traffic, who can take over, and whether sessions would survive a failure now.',
     }),
-    sessionsSafe: Type.Optional(
-      Type.Boolean({
-        description:
-          'Every standby that can take over has a fresh proof, and no problem puts sessions at risk.',
-      }),
-    ),
+    sessionsSafe: Type.Boolean({
+      description:
+        'Every standby that can take over has a fresh proof, and no problem puts sessions at risk.',
+    }),
     ...forecastFields,
     carriers: Type.Array(Type.String(), {
       description: 'Members that are known to carry traffic.',

@@ -55,16 +55,12 @@ const RestoreSchema = Type.Object(
 const SteeringSchema = Type.Object({
   buckets: Type.Number(),
   revision: Type.Number({ description: 'Of the committed map.' }),
-  home: Type.Optional(
-    Nullable(Type.String(), {
-      description: 'The firewall that gets the traffic between inside hosts.',
-    }),
-  ),
-  tiedBuckets: Type.Optional(
-    Type.Number({
-      description: 'The buckets that the home firewall owns because of NAT or routing.',
-    }),
-  ),
+  home: Nullable(Type.String(), {
+    description: 'The firewall that gets the traffic between inside hosts.',
+  }),
+  tiedBuckets: Type.Number({
+    description: 'The buckets that the home firewall owns because of NAT or routing.',
+  }),
   owners: Type.Array(
     Type.Object({
       id: Type.String(),
@@ -113,38 +109,34 @@ const GroupSchema = Type.Object({
 });
 
 /** `pending`: the first check is under way. */
-const ProofField = Type.Optional(
-  Nullable(
-    Type.Object({
-      state: OneOf(['fresh', 'pending', 'failed']),
-      ageMs: Nullable(Type.Number({ description: 'Of the last check that passed.' })),
-      delayMs: Nullable(
-        Type.Number({
-          description: 'From the event of the newest flow until this member had confirmed it.',
-        }),
-      ),
-      reason: Type.Optional(Type.String({ description: 'The failure as a fixed name.' })),
-      failure: Nullable(Type.String({ description: 'Why there is no proof now.' })),
-    }),
-    {
-      description:
-        'Whether its kernel has the flows of the other firewalls; null if that does not apply or it is unreachable.',
-    },
-  ),
+const ProofField = Nullable(
+  Type.Object({
+    state: OneOf(['fresh', 'pending', 'failed']),
+    ageMs: Nullable(Type.Number({ description: 'Of the last check that passed.' })),
+    delayMs: Nullable(
+      Type.Number({
+        description: 'From the event of the newest flow until this member had confirmed it.',
+      }),
+    ),
+    reason: Type.Optional(Type.String({ description: 'The failure as a fixed name.' })),
+    failure: Nullable(Type.String({ description: 'Why there is no proof now.' })),
+  }),
+  {
+    description:
+      'Whether its kernel has the flows of the other firewalls; null if that does not apply or it is unreachable.',
+  },
 );
 
-export const TrafficField = Type.Optional(
-  Nullable(
-    Type.Object({
-      forwards: Type.Boolean({ description: 'It has forwarded a packet in the last 30 s.' }),
-      packetsPerSecond: Type.Number({ description: 'Forwarded packets, over the last 2 s.' }),
-      tcpFlows: Type.Number({
-        description:
-          'Replicated TCP connections of which it forwarded a packet in the 30 s before its last resync.',
-      }),
+export const TrafficField = Nullable(
+  Type.Object({
+    forwards: Type.Boolean({ description: 'It has forwarded a packet in the last 30 s.' }),
+    packetsPerSecond: Type.Number({ description: 'Forwarded packets, over the last 2 s.' }),
+    tcpFlows: Type.Number({
+      description:
+        'Replicated TCP connections of which it forwarded a packet in the 30 s before its last resync.',
     }),
-    { description: 'What passes this firewall; null if that is not known.' },
-  ),
+  }),
+  { description: 'What passes this firewall; null if that is not known.' },
 );
 
 export const MemberSchema = Type.Object(
@@ -177,42 +169,30 @@ export const MemberSchema = Type.Object(
     trial: Type.Optional(
       Type.Boolean({ description: 'It is reachable and in a trial: `kernel.apply` is false.' }),
     ),
-    addresses: Type.Optional(
-      Type.Array(Type.String(), {
-        description: 'Of its interfaces, without the configured virtual IPs.',
-      }),
-    ),
+    addresses: Type.Array(Type.String(), {
+      description: 'Of its interfaces, without the configured virtual IPs.',
+    }),
     featureLevel: Type.Number({
       description: 'The highest feature level that it supports; 0 if it has not reported one.',
     }),
-    state: Type.Optional(
-      OneOf(['active', 'standby', 'not-ready', 'witness', 'unknown'], {
-        description: 'unknown: it is unreachable.',
-      }),
+    state: OneOf(['active', 'standby', 'not-ready', 'witness', 'unknown'], {
+      description: 'unknown: it is unreachable.',
+    }),
+    vrrp: Type.Record(Type.String(), VrrpStateSchema, {
+      description: 'Its VRRP state by traffic group; empty if that is not known.',
+    }),
+    vrrpPriorities: Type.Record(Type.String(), VrrpPrioritySchema, {
+      description: 'By traffic group, where it is known.',
+    }),
+    lag: Nullable(Type.Number({ description: 'Committed entries that its kernel lacks.' })),
+    version: Nullable(Type.String(), {
+      description: 'The release that it runs; null if it is unreachable or has not reported yet.',
+    }),
+    lastContactMs: Nullable(
+      Type.Number({ description: 'Milliseconds since it last answered this node.' }),
     ),
-    vrrp: Type.Optional(
-      Type.Record(Type.String(), VrrpStateSchema, {
-        description: 'Its VRRP state by traffic group; empty if that is not known.',
-      }),
-    ),
-    vrrpPriorities: Type.Optional(
-      Type.Record(Type.String(), VrrpPrioritySchema, {
-        description: 'By traffic group, where it is known.',
-      }),
-    ),
-    lag: Type.Optional(
-      Nullable(Type.Number({ description: 'Committed entries that its kernel lacks.' })),
-    ),
-    version: Type.Optional(
-      Nullable(Type.String(), {
-        description: 'The release that it runs; null if it is unreachable or has not reported yet.',
-      }),
-    ),
-    lastContactMs: Type.Optional(
-      Nullable(Type.Number({ description: 'Milliseconds since it last answered this node.' })),
-    ),
-    connectionError: Type.Optional(
-      Nullable(Type.String({ description: 'Why this node cannot exchange messages with it.' })),
+    connectionError: Nullable(
+      Type.String({ description: 'Why this node cannot exchange messages with it.' }),
     ),
     links: Type.Optional(
       Type.Array(
@@ -287,7 +267,7 @@ export const StatusSchema = Type.Object(
     cluster: Type.String(),
     node: Type.String(),
     version: Type.String(),
-    health: Type.Optional(HealthSchema),
+    health: HealthSchema,
     role: RoleSchema,
     leader: Nullable(Type.String()),
     term: Type.Number(),
@@ -319,16 +299,16 @@ export const StatusSchema = Type.Object(
     vrrp: Nullable(VrrpSchema),
     capture: CaptureSchema,
     // null if no flow's mode is `sync`.
-    sync: Type.Optional(Nullable(SyncSchema)),
+    sync: Nullable(SyncSchema),
     // null without the section `routing`.
-    routing: Type.Optional(Nullable(RoutingSchema)),
+    routing: Nullable(RoutingSchema),
     // null without the section `steering`, and on a witness.
-    steering: Type.Optional(Nullable(SteeringSchema)),
+    steering: Nullable(SteeringSchema),
     trial: Type.Optional(
       Type.Boolean({ description: 'This node is in a trial: `kernel.apply` is false.' }),
     ),
     // null if the daemon has started beside a kernel that had been in sync.
-    restore: Type.Optional(Nullable(RestoreSchema)),
+    restore: Nullable(RestoreSchema),
     settings: Type.Optional(
       Type.Object({
         revision: Type.Number({ description: 'Of the cluster settings that this node runs.' }),
@@ -351,11 +331,9 @@ export const StatusSchema = Type.Object(
     ),
     groups: Type.Array(GroupSchema),
     members: Type.Array(MemberSchema),
-    routed: Type.Optional(
-      Type.Boolean({
-        description: 'A standby forwards packets, or replication.asymmetric is set.',
-      }),
-    ),
+    routed: Type.Boolean({
+      description: 'A standby forwards packets, or replication.asymmetric is set.',
+    }),
     verifying: Nullable(VerifyingSchema),
     kernel: KernelSchema,
   },

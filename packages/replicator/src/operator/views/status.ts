@@ -4,6 +4,9 @@ import type { StatusSchema } from './status-schema.ts';
 /** What one node knows of itself and its cluster: the one read model behind API, CLI, metrics and dashboard. */
 export type NodeStatus = ViewOf<typeof StatusSchema>;
 
+/** The part of the status from which its health is judged. */
+export type BareStatus = Omit<NodeStatus, 'health' | 'routed'>;
+
 export type MemberStatus = NodeStatus['members'][number];
 export type MemberTraffic = NonNullable<MemberStatus['traffic']>;
 export type GroupStatus = NodeStatus['groups'][number];

@@ -25,7 +25,7 @@ const NodeSchema = Type.Object({
     }),
   ),
   // Only in a routed cluster.
-  traffic: TrafficField,
+  traffic: Type.Optional(TrafficField),
   missing: Type.Number({ description: 'Flows that the table has and the kernel lacks.' }),
   extra: Type.Number({ description: 'Flows that the kernel has and the table lacks.' }),
   different: Type.Number(),
@@ -56,8 +56,9 @@ export const VerifySchema = Type.Object(
       description: 'Key ranges compared flow by flow; those beyond a bound are counted only.',
     }),
     nodes: Type.Array(NodeSchema),
-    coverage: CoverageField,
-    ...forecastFields,
+    coverage: Type.Optional(CoverageField),
+    replicatedFlowsSafe: Type.Optional(forecastFields.replicatedFlowsSafe),
+    trial: forecastFields.trial,
     sets: Type.Optional(
       Type.Array(
         Type.Object({

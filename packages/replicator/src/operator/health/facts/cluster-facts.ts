@@ -1,6 +1,6 @@
 import { listText } from '../../../wording.ts';
 import type { PlanKind, Problem } from '../../views/health.ts';
-import type { MemberStatus, NodeStatus } from '../../views/status.ts';
+import type { BareStatus, MemberStatus } from '../../views/status.ts';
 import { unintendedReasons } from '../registry/flow-kinds.ts';
 import { problem, rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
@@ -36,7 +36,7 @@ export interface Plan {
 
 /** All that the judge gets. Nothing in it is delayed. */
 export interface Facts {
-  readonly status: NodeStatus;
+  readonly status: BareStatus;
   readonly traffic: Traffic;
   readonly problems: readonly Problem[];
   readonly advice: readonly Problem[];
@@ -48,7 +48,7 @@ const tableShareMax = 0.85;
 const unreplicatedShareMax = 0.01;
 
 /** Adds the facts that the status shows to those of the checks. It is a pure function. */
-export function factsOf(status: NodeStatus, evidence: Evidence): Facts {
+export function factsOf(status: BareStatus, evidence: Evidence): Facts {
   const traffic = trafficOf(status, evidence.reports);
   const { groups, owners, able } = traffic;
   const found = [
@@ -76,7 +76,7 @@ export function factsOf(status: NodeStatus, evidence: Evidence): Facts {
   return { status, traffic, problems, advice, plans: plansOf(status, evidence) };
 }
 
-function plansOf(status: NodeStatus, { reports, lastPlans = [], isMoving }: Evidence): Plan[] {
+function plansOf(status: BareStatus, { reports, lastPlans = [], isMoving }: Evidence): Plan[] {
   const plans = [...lastPlans];
   for (const [member, report] of reports) {
     for (const kind of report.plans ?? []) plans.push({ kind, member });
@@ -103,7 +103,7 @@ function ownerProblems(owners: readonly string[]): Problem[] {
 
 function groupProblems(
   { name, active, carriers, standbys }: GroupTraffic,
-  status: NodeStatus,
+  status: BareStatus,
 ): Problem[] {
   const { node, quorum, members, groups } = status;
   const of = groups.length > 1 ? ` for group ${name}` : '';
@@ -127,7 +127,7 @@ function groupProblems(
 }
 
 /** A firewall that cannot take over, or whose reports have stopped, has another problem. But a link that drops large packets causes that. */
-function proofProblems({ members, quorum }: NodeStatus, able: readonly string[]): Problem[] {
+function proofProblems({ members, quorum }: BareStatus, able: readonly string[]): Problem[] {
   const counts = (it: MemberStatus): boolean =>
     it.proof?.reason === 'large-messages' || (able.includes(it.id) && !isSilent(it));
   const standbys = quorum ? members.filter(counts) : [];
@@ -144,7 +144,7 @@ function proofProblems({ members, quorum }: NodeStatus, able: readonly string[])
 }
 
 /** Without a quorum no node is ready, and that has its own problem. */
-function readinessProblems(status: NodeStatus, { reports }: Evidence): Problem[] {
+function readinessProblems(status: BareStatus, { reports }: Evidence): Problem[] {
   if (!status.quorum || isInTrial(status)) return [];
   const { node, ready, witness, notReadyReason, members } = status;
   const problemOf = (id: string, text: string | null | undefined): Problem => {
@@ -160,7 +160,7 @@ function readinessProblems(status: NodeStatus, { reports }: Evidence): Problem[]
   ];
 }
 
-function mismatchProblems({ members }: NodeStatus, { reports }: Evidence): Problem[] {
+function mismatchProblems({ members }: BareStatus, { reports }: Evidence): Problem[] {
   const firewalls = members.filter(({ reachable, witness }) => reachable && !witness);
   const set = firewalls.filter(({ id }) => reports.get(id)?.asymmetric);
   const unset = firewalls.filter(({ id }) => reports.get(id)?.asymmetric === false);
@@ -170,13 +170,13 @@ function mismatchProblems({ members }: NodeStatus, { reports }: Evidence): Probl
   return [problem('asymmetric-mismatch', null, text)];
 }
 
-function capacityProblems({ flows, flowsMax }: NodeStatus): Problem[] {
+function capacityProblems({ flows, flowsMax }: BareStatus): Problem[] {
   if (flows <= tableShareMax * flowsMax) return [];
   const code = flows >= flowsMax ? 'table-full' : 'table-nearly-full';
   return [problem(code, null, `The table has ${flows} of at most ${flowsMax} flows.`)];
 }
 
-function coverageProblems({ coverage }: NodeStatus): Problem[] {
+function coverageProblems({ coverage }: BareStatus): Problem[] {
   const largest = coverage?.classes[0];
   if (!coverage || !largest) return [];
   const { forwarded, replicated, unreplicated, classes } = coverage;

@@ -1,5 +1,5 @@
 import type { Problem } from '../../views/health.ts';
-import type { NodeStatus } from '../../views/status.ts';
+import type { BareStatus } from '../../views/status.ts';
 import { problem } from '../registry/problems.ts';
 
 /** The other voter, if `node` is one of exactly two. */
@@ -11,7 +11,7 @@ export function partnerOf(
   return voters.length === 2 && voters.includes(node) ? voters.find((id) => id !== node)! : null;
 }
 
-export function pairAdvice({ node, members }: NodeStatus): Problem[] {
+export function pairAdvice({ node, members }: BareStatus): Problem[] {
   const partner = partnerOf(node, members);
   if (partner === null) return [];
   const text = `${[node, partner].sort().join(' and ')} are a pair without a witness.`;
@@ -20,7 +20,7 @@ export function pairAdvice({ node, members }: NodeStatus): Problem[] {
 
 /** Replaces the cause and the remedy of `no-quorum`. */
 export function loneMemberTexts(
-  { node, members }: NodeStatus,
+  { node, members }: BareStatus,
   connections: readonly Problem[],
 ): Partial<Problem> {
   const partner = partnerOf(node, members);

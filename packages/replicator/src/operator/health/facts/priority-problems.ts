@@ -1,9 +1,9 @@
 import type { Problem } from '../../views/health.ts';
-import type { NodeStatus } from '../../views/status.ts';
+import type { BareStatus } from '../../views/status.ts';
 import { problem } from '../registry/problems.ts';
 
 /** Readiness decides where the VIPs are only if one weight outweighs every difference between the priorities. */
-export function priorityProblems({ groups, members }: NodeStatus): Problem[] {
+export function priorityProblems({ groups, members }: BareStatus): Problem[] {
   return groups.flatMap(({ name }) => {
     const known = members
       .flatMap(({ id, vrrpPriorities: all }) => (all?.[name] ? { id, ...all[name] } : []))

@@ -1,5 +1,5 @@
 import type { Problem } from '../../views/health.ts';
-import type { MemberStatus, NodeStatus } from '../../views/status.ts';
+import type { BareStatus, MemberStatus } from '../../views/status.ts';
 import { problem } from '../registry/problems.ts';
 import { loneMemberTexts } from './pair.ts';
 
@@ -34,7 +34,7 @@ function canElect(members: readonly MemberStatus[]): boolean {
   return 2 * voters.filter((it) => !isLost(it)).length > voters.length;
 }
 
-export function quorumProblems(status: NodeStatus, connections: readonly Problem[]): Problem[] {
+export function quorumProblems(status: BareStatus, connections: readonly Problem[]): Problem[] {
   const { quorum, members } = status;
   if (quorum) return [];
   const reason = canElect(members) ? 'election' : 'minority';

@@ -1,5 +1,5 @@
 import { policyOf } from '../../../role/modes/policies.ts';
-import type { GroupStatus, NodeStatus } from '../../views/status.ts';
+import type { BareStatus, GroupStatus } from '../../views/status.ts';
 import { rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
 import type { GroupTraffic } from '../summary.ts';
@@ -21,7 +21,7 @@ export interface Traffic {
   readonly isRouted: boolean;
 }
 
-export function trafficOf(status: NodeStatus, reports: Reports): Traffic {
+export function trafficOf(status: BareStatus, reports: Reports): Traffic {
   const able = status.members
     .filter(({ reachable, witness, connectionError }) => reachable && !witness && !connectionError)
     .filter(
@@ -44,13 +44,13 @@ export function trafficOf(status: NodeStatus, reports: Reports): Traffic {
 }
 
 /** Null unless another failover manager moves VIPs. */
-function vipOwners({ members }: NodeStatus, reports: Reports): string[] | null {
+function vipOwners({ members }: BareStatus, reports: Reports): string[] | null {
   if ([...reports.values()].every(({ hasVips }) => hasVips === undefined)) return null;
   return members.filter((it) => reports.get(it.id)?.hasVips && !isSilent(it)).map(({ id }) => id);
 }
 
 /** The firewalls that forward packets although they are neither active nor MASTER. */
-export function forwardingStandbys({ members, groups }: NodeStatus): string[] {
+export function forwardingStandbys({ members, groups }: BareStatus): string[] {
   return members
     .filter((it) => it.traffic?.forwards && !isSilent(it))
     .filter(({ vrrp = {} }) =>
@@ -64,7 +64,7 @@ export function forwardingStandbys({ members, groups }: NodeStatus): string[] {
 function carriersOf(
   groups: readonly GroupTraffic[],
   forwarders: readonly string[],
-  { members }: NodeStatus,
+  { members }: BareStatus,
 ): string[] {
   const masters = [...new Set(groups.flatMap(({ carriers }) => carriers))];
   if (forwarders.length === 0) return masters;
@@ -77,7 +77,7 @@ function carriersOf(
 
 function groupTraffic(
   { name, active, local }: GroupStatus,
-  status: NodeStatus,
+  status: BareStatus,
   reports: Reports,
   able: readonly string[],
 ): GroupTraffic {
@@ -108,13 +108,13 @@ function groupTraffic(
   };
 }
 
-function staleRivals({ members }: NodeStatus, reports: Reports): string[] {
+function staleRivals({ members }: BareStatus, reports: Reports): string[] {
   if (![...reports.values()].some((it) => it.hasStaleRival)) return [];
   return members.filter((it) => !it.witness && isLost(it)).map(({ id }) => id);
 }
 
 /** Whether VRRP moves the VIPs without a quorum, or one would be left without the active node. */
-function canFailOver({ witness, vrrp, members }: NodeStatus, reports: Reports): boolean {
+function canFailOver({ witness, vrrp, members }: BareStatus, reports: Reports): boolean {
   const movesByQuorum = witness
     ? [...reports.values()].some((it) => it.movesByQuorum)
     : !policyOf(vrrp?.mode ?? null).electsWithoutQuorum;

@@ -1,5 +1,5 @@
 import type { Problem } from '../../views/health.ts';
-import type { NodeStatus } from '../../views/status.ts';
+import type { BareStatus } from '../../views/status.ts';
 import { isLost } from '../facts/quorum.ts';
 import { momentMs } from '../registry/problem-kind.ts';
 import { rowOf } from '../registry/problems.ts';
@@ -32,7 +32,7 @@ export function trackProblems(
   before: readonly Track[],
   problems: readonly Problem[],
   plans: readonly TimedPlan[],
-  status: NodeStatus,
+  status: BareStatus,
   nowMs: number,
 ): Track[] {
   const tracks = withConsequences(problems, status).map(({ consequenceOf }, at) => {
@@ -91,7 +91,7 @@ function nextTrack(
 }
 
 /** With one standby drained and the other one dead, the lack of a standby is not planned. */
-function withUnplannedEffects(tracks: Track[], status: NodeStatus): Track[] {
+function withUnplannedEffects(tracks: Track[], status: BareStatus): Track[] {
   const faults = tracks.filter(({ alarm }) => alarm !== null).map(({ problem }) => problem);
   const at = tracks.findIndex(
     ({ plan, problem }) => plan !== null && causeOf(problem, faults, status),
@@ -108,7 +108,7 @@ function withUnplannedEffects(tracks: Track[], status: NodeStatus): Track[] {
 export function unresolvedTracks(
   before: readonly Track[],
   present: readonly Track[],
-  { members, quorum }: NodeStatus,
+  { members, quorum }: BareStatus,
   nowMs: number,
 ): Track[] {
   const keys = new Set(present.map(({ problem }) => alarmKey(problem)));

@@ -1,5 +1,5 @@
 import type { Health, PlannedChange, Problem } from '../../views/health.ts';
-import type { NodeStatus } from '../../views/status.ts';
+import type { BareStatus } from '../../views/status.ts';
 import { type Evidence, type Facts, factsOf } from '../facts/cluster-facts.ts';
 import { rowOf } from '../registry/problems.ts';
 import { outageTexts, summaryOf } from '../summary.ts';
@@ -51,7 +51,7 @@ export function judge(memory: HealthMemory, facts: Facts, nowMs: number): Judgem
 }
 
 /** The health as it is judged once the facts have lasted, and no change is planned. It is a pure function. */
-export function healthOf(status: NodeStatus, evidence: Evidence): Health {
+export function healthOf(status: BareStatus, evidence: Evidence): Health {
   const facts = factsOf(status, evidence);
   return healthFrom(
     facts,

@@ -1,5 +1,5 @@
 import type { PlannedChange, Problem } from '../../views/health.ts';
-import type { NodeStatus } from '../../views/status.ts';
+import type { BareStatus } from '../../views/status.ts';
 import type { Plan } from '../facts/cluster-facts.ts';
 import { briefMs, type Expected, planKinds } from '../registry/plan-kinds.ts';
 import { isAmong } from '../registry/problems.ts';
@@ -57,7 +57,7 @@ export function explains(
   plan: TimedPlan,
   problem: Problem,
   ageMs: number,
-  status: NodeStatus,
+  status: BareStatus,
   nowMs: number,
 ): boolean {
   const { expects, limitMs } = planKinds[plan.kind];
@@ -70,7 +70,7 @@ export function explains(
   );
 }
 
-function isInScope({ of }: Expected, plan: Plan, { member }: Problem, status: NodeStatus): boolean {
+function isInScope({ of }: Expected, plan: Plan, { member }: Problem, status: BareStatus): boolean {
   switch (of) {
     case 'any':
       return true;
@@ -88,7 +88,7 @@ function isInScope({ of }: Expected, plan: Plan, { member }: Problem, status: No
 
 export function viewPlan(
   { kind, member, endMs }: TimedPlan,
-  status: NodeStatus,
+  status: BareStatus,
   nowMs: number,
 ): PlannedChange {
   const nextStep = kind === 'trial-step' ? trialRemedy(status) : null;

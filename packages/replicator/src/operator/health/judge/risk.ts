@@ -1,6 +1,6 @@
 import { listText } from '../../../wording.ts';
 import type { Problem } from '../../views/health.ts';
-import type { NodeStatus } from '../../views/status.ts';
+import type { BareStatus } from '../../views/status.ts';
 import { isSilent } from '../facts/quorum.ts';
 import { rowOf } from '../registry/problems.ts';
 import { type GroupTraffic, survivalText } from '../summary.ts';
@@ -8,7 +8,7 @@ import { type GroupTraffic, survivalText } from '../summary.ts';
 /** Why a failure now may lose sessions, as a sentence. VRRP may choose any standby, so each one needs a fresh proof. */
 export function riskOf(
   groups: readonly GroupTraffic[],
-  status: NodeStatus,
+  status: BareStatus,
   problems: readonly Problem[],
 ): string | null {
   const { quorum, members, coverage } = status;
