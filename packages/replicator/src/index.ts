@@ -43,11 +43,7 @@ export type * from './operator/views/admin-port.ts';
 export type * from './operator/views/coverage.ts';
 export { compileQuery } from './operator/views/flow-view.ts';
 export type * from './operator/views/health.ts';
-export {
-  type LossReason,
-  type UnreplicatedReason,
-  unreplicatedReasons,
-} from './operator/views/reasons.ts';
+export { unreplicatedReasons } from './operator/views/reasons.ts';
 export type * from './operator/views/status.ts';
 export * from './options.ts';
 export * from './ports.ts';

@@ -1,5 +1,5 @@
 /** How a request or an answer is written as text. */
-export interface Format<Value> {
+interface Format<Value> {
   encode(value: Value): string;
   /** @throws {Error} If the text is malformed. */
   decode(text: string): Value;

@@ -1,4 +1,4 @@
-import { listText } from '../health/summary.ts';
+import { listText } from '../../wording.ts';
 import type { DrillInterface, DrillTraffic } from '../views/admin-port.ts';
 import { type InterfaceFinding, isFault, type Mover } from './judgement.ts';
 
