@@ -1,5 +1,5 @@
 export type { PeerCalls } from './calls/peer-calls.ts';
-export { formats, type Topic } from './calls/topic.ts';
+export { formats, type Topic, topic } from './calls/topic.ts';
 export { bucketOf, bucketSeed } from './cluster/steering/buckets.ts';
 export { FrameKind, frameFields, steeringEtherType } from './cluster/steering/frames.ts';
 export * from './cluster/steering/port.ts';

@@ -2,7 +2,7 @@ import { networkInterfaces, release, totalmem, uptime } from 'node:os';
 import { type MemberReport, withoutSecrets } from '@raftwall/admin-api';
 import { KeepalivedProcess } from '@raftwall/keepalived';
 import { readKeepalivedSource, redactedText } from '@raftwall/keepalived/conf';
-import { type Admin, formats, type PeerCalls, type Topic } from '@raftwall/replicator';
+import { type Admin, formats, type PeerCalls, topic } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { withoutOwnTables } from '../config/table-names.ts';
 import { writtenConfig } from '../config/written-config.ts';
@@ -22,11 +22,7 @@ export interface BugReportDependencies {
 }
 
 /** The content of the file with this name. */
-export const reportFile: Topic<string, string> = {
-  name: 'bugreport',
-  request: formats.text,
-  answer: formats.text,
-};
+export const reportFile = topic('bugreport', formats.text, formats.text);
 
 const fileBytesMax = 1024 * 1024;
 const answerMs = 3_000;

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { TrialMember } from '@raftwall/admin-api';
-import { formats, type NodeStatus, type PeerCalls, type Topic } from '@raftwall/replicator';
+import { formats, type NodeStatus, type PeerCalls, topic } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { abortMarkerName, originalsName } from '../config/state-names.ts';
 import { readSettings } from '../setup/cluster-settings.ts';
@@ -20,11 +20,7 @@ interface Usage {
   readonly writtenBytes: number;
 }
 
-export const trialCost: Topic<void, TrialMember> = {
-  name: 'trial',
-  request: formats.none,
-  answer: formats.json(),
-};
+export const trialCost = topic('trial', formats.none, formats.json<TrialMember>());
 
 const answerMs = 3_000;
 /** A start compiles code and allocates the log. That is left out of the cost as soon as there is as much time after it. */

@@ -1,11 +1,10 @@
-import { formats, type PeerCalls, type Topic } from '@raftwall/replicator';
+import { formats, type PeerCalls, topic } from '@raftwall/replicator';
 
 /** A member's `nowMs`. */
-export const setClock: Topic<void, number | 'unset'> = {
-  name: 'set-clock',
-  request: formats.none,
-  answer: { encode: String, decode: (text) => (text === 'unset' ? text : Number(text)) },
-};
+export const setClock = topic<void, number | 'unset'>('set-clock', formats.none, {
+  encode: String,
+  decode: (text) => (text === 'unset' ? text : Number(text)),
+});
 
 const intervalMs = 10_000;
 /** A correction makes the node check the expiry of every element. */

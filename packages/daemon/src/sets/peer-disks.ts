@@ -1,4 +1,4 @@
-import { formats, type PeerCalls, type Topic } from '@raftwall/replicator';
+import { formats, type PeerCalls, topic } from '@raftwall/replicator';
 import { type PackedSets, SetTable } from '@raftwall/replicator/sets';
 
 /** The sets as of a committed log index. */
@@ -18,18 +18,14 @@ interface Summary {
   readonly hasUncommitted: boolean;
 }
 
-export const diskSummary: Topic<void, Summary> = {
-  name: 'set-disk',
-  request: formats.none,
-  answer: formats.json(),
-};
+export const diskSummary = topic('set-disk', formats.none, formats.json<Summary>());
 
 /** A part of the encoded table. The last one ends with a newline. */
-export const tablePage: Topic<[index: number, page: number], string> = {
-  name: 'set-table',
-  request: formats.words(formats.number),
-  answer: formats.text,
-};
+export const tablePage = topic<[index: number, page: number], string>(
+  'set-table',
+  formats.words(formats.number),
+  formats.text,
+);
 
 const pageLength = 512 * 1024;
 const pagesMax = 128;

@@ -1,6 +1,6 @@
 import type { Timeline, TimelineMember, TimelineQuery } from '@raftwall/admin-api';
 import { durationText } from '@raftwall/admin-api/client';
-import { formats, type PeerCalls, type Topic } from '@raftwall/replicator';
+import { formats, type PeerCalls, topic } from '@raftwall/replicator';
 import type { EventStore } from './event-store.ts';
 import { mergeEvents, noticeMs } from './merge.ts';
 import { endMsOf, isStoredEvent, isTime, type StoredEvent } from './stored-event.ts';
@@ -23,18 +23,14 @@ interface Page {
 type Answer = Page & Pick<TimelineMember, 'id' | 'state'> & { readonly clockOffsetMs: number };
 
 /** A member's wall clock. */
-export const timelineClock: Topic<void, number> = {
-  name: 'timeline-clock',
-  request: formats.none,
-  answer: formats.number,
-};
+export const timelineClock = topic('timeline-clock', formats.none, formats.number);
 
 /** The times are by the clock of the asked member. */
-export const timelinePage: Topic<[sinceMs: number, untilMs: number, limit: number], Page> = {
-  name: 'timeline',
-  request: formats.words(formats.number),
-  answer: { encode: JSON.stringify, decode: decodePage },
-};
+export const timelinePage = topic<[sinceMs: number, untilMs: number, limit: number], Page>(
+  'timeline',
+  formats.words(formats.number),
+  { encode: JSON.stringify, decode: decodePage },
+);
 
 const answerMs = 1_500;
 /** A page shares the member link with the flows. */

@@ -29,4 +29,12 @@ function words<List extends readonly unknown[]>(item: Format<List[number]>): For
   };
 }
 
+export function topic<Request, Answer>(
+  name: string,
+  request: Format<Request>,
+  answer: Format<Answer>,
+): Topic<Request, Answer> {
+  return { name, request, answer };
+}
+
 export const formats = { none, text, number, json, words };

@@ -1,5 +1,5 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
-import { formats, type Topic } from '../calls/topic.ts';
+import { formats, type Topic, topic } from '../calls/topic.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import { Reason } from '../path/plan-facts.ts';
 import { activeOf } from '../role/state.ts';
@@ -33,11 +33,7 @@ export class RevokedHandOver {
 
   constructor(context: RevokedContext) {
     this.#context = context;
-    this.#topic = {
-      name: `revoked-${context.group}`,
-      request: formats.json(),
-      answer: formats.number,
-    };
+    this.#topic = topic(`revoked-${context.group}`, formats.json(), formats.number);
     context.calls.serve(this.#topic, (request) => this.#delete(request));
   }
 

@@ -1,15 +1,11 @@
-import { formats, type Topic } from '../../calls/topic.ts';
+import { formats, topic } from '../../calls/topic.ts';
 import { copiedWindowMs, rareWindowMs } from '../../options.ts';
 import { activeOf } from '../../role/state.ts';
 import { pause, until } from '../../tasks.ts';
 import type { AdministeredNode } from './administered-node.ts';
 
 /** The log index at which a member has committed the flows that its kernel had when it was asked. */
-export const committedFlows: Topic<void, number> = {
-  name: 'committed-flows',
-  request: formats.none,
-  answer: formats.number,
-};
+export const committedFlows = topic('committed-flows', formats.none, formats.number);
 
 /** By then an active node has committed without being asked. */
 const commitMs = rareWindowMs + copiedWindowMs;

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { formats, type Topic } from '../../calls/topic.ts';
+import { formats, topic } from '../../calls/topic.ts';
 import type { FlowOrder } from '../views/admin-port.ts';
 import type { AdministeredNode } from './administered-node.ts';
 import type { StepResult } from './local-flows.ts';
@@ -16,18 +16,14 @@ export type StepAnswer =
   | { readonly kind: 'silent' };
 
 /** Has a member fetch a step from its sender, and run it. */
-export const orderResult: Topic<[id: string, sender: string], StepAnswer> = {
-  name: 'order-result',
-  request: formats.words(formats.text),
-  answer: formats.json(),
-};
+export const orderResult = topic<[id: string, sender: string], StepAnswer>(
+  'order-result',
+  formats.words(formats.text),
+  formats.json(),
+);
 
 /** The step with this id. It is handed out once. */
-export const orderStep: Topic<string, OrderStep> = {
-  name: 'order-step',
-  request: formats.text,
-  answer: formats.json(),
-};
+export const orderStep = topic('order-step', formats.text, formats.json<OrderStep>());
 
 /** A member that runs has fetched its step by then. */
 const fetchMs = 2_000;

@@ -1,5 +1,5 @@
 import type { PeerCalls } from '../../calls/peer-calls.ts';
-import { formats, type Topic } from '../../calls/topic.ts';
+import { formats, topic } from '../../calls/topic.ts';
 import type { NodeContext } from '../../log/node-context.ts';
 import { Turns } from '../../tasks.ts';
 import { FollowedSessions } from './followed-sessions.ts';
@@ -31,11 +31,11 @@ interface Lease {
   sessions: FollowedSessions | null;
 }
 
-export const drillCounters: Topic<Request & { readonly drill: string }, Answer> = {
-  name: 'drill',
-  request: formats.json(),
-  answer: formats.json(),
-};
+export const drillCounters = topic<Request & { readonly drill: string }, Answer>(
+  'drill',
+  formats.json(),
+  formats.json(),
+);
 
 /** The rules are removed if the drill's node is silent for this long. */
 const leaseMs = 60_000;
