@@ -1,5 +1,4 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
-import { notForwarding } from '../operator/admin/cluster-orders.ts';
 import { Verdict } from '../path/peer-message.ts';
 import { Reason } from '../path/plan-facts.ts';
 import type { Firewall } from './firewall.ts';
@@ -9,25 +8,6 @@ import type { TrafficGroup } from './group.ts';
 export function isInCharge({ applier, activity, parts }: TrafficGroup): boolean {
   if (applier.mode === 'active' || activity.mastering) return true;
   return !parts.consensus.status().quorum && parts.isForwarding();
-}
-
-/**
- * Deletes or marks some hundred flows of the groups that this firewall is in charge of, and leaves the others alone.
- *
- * @returns how many of them the kernel had
- * @throws {RefusalError} If there is no such group.
- */
-export async function orderFlows(
-  firewall: Firewall | null,
-  flows: readonly FlowFields[],
-  mark?: number,
-): Promise<number> {
-  const groups = firewall?.groups.filter(isInCharge) ?? [];
-  if (firewall === null || groups.length === 0) throw notForwarding();
-  const own = flows.filter((flow) => groups.some(({ domain }) => domain.contains(flow)));
-  const verdicts = await writeOrder(firewall, own, mark);
-  await firewall.restore?.saved.flush();
-  return verdicts.filter((it) => it === Verdict.taken).length;
 }
 
 /**

@@ -19,7 +19,6 @@ import { type NodeOptions, readinessDefaults, type VrrpMode } from '../options.t
 import type { Consensus, Outcome } from '../ports.ts';
 import { commitCaptured } from '../table/capture/settle.ts';
 import { Alarm, nextBeatMs, pause, Tasks } from '../tasks.ts';
-import { orderFlows } from './flow-orders.ts';
 import type { TrafficGroup } from './group.ts';
 import { kernelSideOf } from './kernel-side.ts';
 import { type FirewallSetup, makeNodeParts, type NodeParts } from './node-parts.ts';
@@ -149,14 +148,6 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     const { settleMs } = this.options.activity;
     const active = this.groups.filter(({ isActive }) => isActive);
     await Promise.all(active.map(({ parts }) => commitCaptured(parts, settleMs)));
-  }
-
-  deleteFlows(flows: readonly FlowFields[] = []): Promise<number> {
-    return orderFlows(this.parts.firewall, flows);
-  }
-
-  markFlows(flows: readonly FlowFields[] = [], mark = 0): Promise<number> {
-    return orderFlows(this.parts.firewall, flows, mark);
   }
 
   /** A full resync. keepalived's notify script may ask for it during a promotion, so that is waited for. */

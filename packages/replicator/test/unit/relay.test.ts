@@ -1,5 +1,6 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
+import { writeOrder } from '../../src/node/flow-orders.ts';
 import { KernelEventKind } from '../../src/ports.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
@@ -595,7 +596,7 @@ describe('a flow with attributes that its later events lack', () => {
     const { cluster, clock, fw1, fw2 } = await site();
     cluster.drops = () => true;
     fw1.kernel.born(flowOf({ mark: 1 }));
-    await fw1.replicator.markFlows([flowOf()], 2);
+    await writeOrder(fw1.replicator.parts.firewall, [flowOf()], 2);
     await clock.advance(1);
     fw2.kernel.changed(flowOf({ mark: 1, state: FIN_WAIT }));
     await clock.advance(1);

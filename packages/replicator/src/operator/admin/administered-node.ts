@@ -1,4 +1,3 @@
-import type { FlowFields } from '@raftwall/flow-table';
 import type { PeerCalls } from '../../calls/peer-calls.ts';
 import type { JoinProgress } from '../../cluster/join-progress.ts';
 import type { MovingGroup, Preparation } from '../../cluster/preparation.ts';
@@ -101,10 +100,6 @@ export interface AdministeredNode extends TableNode {
   };
   /** @param mode VRRP's, null without VRRP. */
   kernelSide(mode: VrrpMode | null): KernelSide;
-  /** Ends flows of the table, at most some hundred; resolves with how many this kernel had. Rejects with a `RefusalError`. */
-  deleteFlows(flows: readonly FlowFields[]): Promise<number>;
-  /** Sets the mark of flows of the table, which it writes into the cells; else as `deleteFlows`. */
-  markFlows(flows: readonly FlowFields[], mark: number): Promise<number>;
   /** Commits the newest flows of this kernel, so that a reader finds them in the table. */
   settle?(): Promise<void>;
   reconcileNow(reason: string): Promise<void>;

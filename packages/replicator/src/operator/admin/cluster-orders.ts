@@ -9,7 +9,7 @@ import type { OrderRelay, OrderStep, StepAnswer } from './order-relay.ts';
 
 type Answers = Map<string, StepAnswer>;
 
-export function notForwarding(): RefusalError {
+function notForwarding(): RefusalError {
   const message = 'this member forwards no traffic; flows are changed on the MASTER';
   return new RefusalError('not-active', message);
 }
