@@ -1,5 +1,4 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { PeerCalls } from '../calls/peer-calls.ts';
 import type { Announcer } from '../cluster/announcer.ts';
 import type { RollCall } from '../cluster/roll-call.ts';
 import type { Sleep } from '../cluster/sleep.ts';
@@ -56,7 +55,6 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
   readonly questions: Questions;
-  readonly calls: PeerCalls;
   readonly announcer: Announcer;
   readonly rollCall: RollCall;
   readonly hooksWatch: HooksWatch;

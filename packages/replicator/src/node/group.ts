@@ -121,7 +121,7 @@ export class TrafficGroup {
     this.applier = this.parts.applier;
     const revokedContext = {
       ...this.parts,
-      calls: context.calls,
+      questions: context.questions,
       commitCaptured: (timeoutMs: number) => commitCaptured(this.parts, timeoutMs),
     };
     this.#revokedExpiry = new RevokedExpiry(revokedContext);

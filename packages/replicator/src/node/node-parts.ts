@@ -74,7 +74,7 @@ export function makeNodeParts(
     isInSync: firewall?.groups.every(({ isReady }) => isReady) ?? false,
     isRestored: firewall?.restore?.status?.outcome === 'restored',
   }));
-  const shared = { ...context, selectors, questions, calls, rollCall, announcer };
+  const shared = { ...context, selectors, questions, rollCall, announcer };
   const firewall = setup && new Firewall(setup.options, { ...setup.dependencies, ...shared });
   const groups = firewall?.groups ?? [];
   const preparation = new Preparation({ ...activity, node }, { ...context, groups });

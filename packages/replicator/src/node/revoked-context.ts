@@ -1,7 +1,7 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { PeerCalls } from '../calls/peer-calls.ts';
 import type { Domain } from '../flows/domain.ts';
 import type { NodeContext } from '../log/node-context.ts';
+import type { Questions } from '../log/questions.ts';
 import type { InjectionMode, KernelView } from '../ports.ts';
 import type { RevokedKeys } from '../table/ended/revoked-keys.ts';
 
@@ -9,7 +9,7 @@ import type { RevokedKeys } from '../table/ended/revoked-keys.ts';
 export interface RevokedContext extends NodeContext {
   readonly options: { readonly node: string };
   readonly group: string;
-  readonly calls: PeerCalls;
+  readonly questions: Questions;
   readonly kernel: KernelView;
   readonly domain: Domain;
   readonly revoked: RevokedKeys;

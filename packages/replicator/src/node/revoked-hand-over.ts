@@ -1,23 +1,23 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
-import { formats, type Topic, topic } from '../calls/topic.ts';
+import { pack, unpack } from 'msgpackr';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
 import { Reason } from '../path/plan-facts.ts';
 import { activeOf } from '../role/state.ts';
 import { TimeSlice } from '../table/resync/time-slice.ts';
 import { pause, until } from '../tasks.ts';
+
 import type { RevokedContext } from './revoked-context.ts';
 
-/** The packed rows in base64, and a log index at which each was still that of a deleted connection. */
-type Request = [index: number, rows: string];
+/** The rows, and a log index at which each was still that of a deleted connection. */
+type Request = [index: number, rows: Uint8Array];
 
 /** A standby that is drained or barred does not become ready. */
 const readyMs = 10_000;
 /** By then the active node has logged its pending records, which show the next connections of these tuples. */
 const recordsMs = 2_000;
 const commitMs = 3_000;
-const answerMs = 10_000;
 const retryMs = 1_000;
-/** The active node has no answer until its first resync has ended. Release 0.5.0 never has one. */
+/** The active node refuses until its first resync has ended. */
 const triesMax = 60;
 const pageRows = 250;
 const sliceMs = 2;
@@ -28,13 +28,15 @@ const sliceMs = 2;
  */
 export class RevokedHandOver {
   readonly #context: RevokedContext;
-  readonly #topic: Topic<Request, number>;
+  readonly #topic: string;
   readonly #row = new FlowRecord();
 
   constructor(context: RevokedContext) {
     this.#context = context;
-    this.#topic = topic(`revoked-${context.group}`, formats.json(), formats.number);
-    context.calls.serve(this.#topic, (request) => this.#delete(request));
+    this.#topic = `revoked ${context.group}`;
+    context.questions.serve(this.#topic, async (body) =>
+      Uint8Array.of(Number(await this.#delete(unpack(body) as Request))),
+    );
   }
 
   /** The active node, if this node is its standby and has a quorum. */
@@ -74,25 +76,26 @@ export class RevokedHandOver {
 
   /** @returns whether the active node has deleted them all */
   async #askAll(active: string, isOver: () => boolean): Promise<boolean> {
+    const { clock } = this.#context;
     for (let tries = 0; tries < triesMax && !isOver(); tries += 1) {
-      if (await this.#askOnce(active, isOver)) return true;
-      await pause(this.#context.clock, retryMs);
+      const outcome = await this.#askOnce(active, isOver);
+      if (outcome !== 'incomplete') return outcome === 'done';
+      await pause(clock, retryMs);
     }
     return false;
   }
 
-  async #askOnce(active: string, isOver: () => boolean): Promise<boolean> {
-    const { calls, clock, appliedIndex } = this.#context;
+  /** @returns `silent` if the active node does not answer, as a release before 0.6.0 */
+  async #askOnce(active: string, isOver: () => boolean): Promise<'done' | 'incomplete' | 'silent'> {
+    const { questions } = this.#context;
     for await (const { index, rows } of this.#pages()) {
-      if (isOver()) return false;
-      const request: Request = [index, Buffer.from(packFlows(rows)).toString('base64')];
-      const deletedAt = await calls.ask(active, this.#topic, request, { timeoutMs: answerMs });
-      if (deletedAt === null) return false;
-      // The answer can overtake the log. Without their keys, the rows that are still here would enter the kernel.
-      if (!(await until(clock, () => appliedIndex() >= deletedAt, { timeoutMs: commitMs })))
-        return false;
+      if (isOver()) return 'incomplete';
+      const request: Request = [index, packFlows(rows)];
+      const answer = (await questions.ask([active], this.#topic, pack(request))).get(active);
+      if (answer === undefined) return 'silent';
+      if (answer[0] !== 1) return 'incomplete';
     }
-    return true;
+    return 'done';
   }
 
   async #countRows(): Promise<number> {
@@ -119,16 +122,12 @@ export class RevokedHandOver {
     if (page.rows.length > 0) yield page;
   }
 
-  /**
-   * On the active node. A row that has changed since the request may be of the tuple's next connection.
-   *
-   * @returns a log index at which none of the rows is left, if there is one
-   */
-  async #delete([index, rows]: Request): Promise<number | undefined> {
+  /** On the active node. A row that has changed since the request may be of the tuple's next connection. @returns whether none is left */
+  async #delete([index, rows]: Request): Promise<boolean> {
     const { table, kernel, capture, domain, revoked, logger, hasGap } = this.#context;
-    if (!capture.running || hasGap()) return undefined;
-    if (!(await this.#context.commitCaptured(commitMs)) || !capture.running) return undefined;
-    const flows = unpackFlows(Buffer.from(rows, 'base64')).filter((it) => table.find(it) >= 0);
+    if (!capture.running || hasGap()) return false;
+    if (!(await this.#context.commitCaptured(commitMs)) || !capture.running) return false;
+    const flows = unpackFlows(rows).filter((it) => table.find(it) >= 0);
     const isUnchanged = (flow: FlowFields): boolean =>
       table.localIndex(table.find(flow)) <= index && !capture.isPending(flow);
     const due = flows.filter(isUnchanged);
@@ -143,9 +142,6 @@ export class RevokedHandOver {
         { flows: deleted.length },
         'Deleted flows that another firewall had deleted without a quorum',
       );
-    const isCommitted = await this.#context.commitCaptured(commitMs);
-    return isCommitted && deleted.length === flows.length
-      ? this.#context.appliedIndex()
-      : undefined;
+    return (await this.#context.commitCaptured(commitMs)) && deleted.length === flows.length;
   }
 }

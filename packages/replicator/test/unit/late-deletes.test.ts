@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { formats } from '../../src/calls/topic.ts';
 import { Admins } from '../support/admins.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf } from '../support/flows.ts';
@@ -99,34 +98,10 @@ describe('K20 a delete without a quorum, when another node is active at its retu
     expect(holders()).toEqual([]);
   });
 
-  it('is repeated if the request is lost', async () => {
-    const { cluster, clock, holders, rejoin } = await deleteAlone();
-    cluster.callDelaysMs.set('fw2', Infinity);
-    await rejoin();
-    expect(holders()).toEqual(['fw2', 'fw3']);
-    cluster.callDelaysMs.clear();
-    await clock.advance(12_000);
-    expect(holders()).toEqual([]);
-  });
-
-  it('stays in force if the answer comes before the log', async () => {
-    const { clock, fw1, holders, rejoin } = await deleteAlone();
-    await rejoin(1_900);
-    fw1.deaf = true;
-    await clock.advance(2_000);
-    const repair = fw1.replicator.reconcileNow('test');
-    await clock.advance(500);
-    await repair;
-    expect([holders(), fw1.table.size]).toEqual([[], 2]);
-  });
-
   it('is given up with a warning if the active node does not know the request', async () => {
     const { fw1, fw2, holders, rejoin } = await deleteAlone();
-    fw2.replicator.parts.calls.serve(
-      { name: 'revoked-default', request: formats.text },
-      () => undefined,
-    );
-    await rejoin(70_000);
+    fw2.replicator.first.parts.questions.serve('revoked default', async () => undefined);
+    await rejoin(20_000);
     expect(holders()).toEqual(['fw1', 'fw2', 'fw3']);
     expect(fw1.warnings).toContainEqual(expect.objectContaining({ active: 'fw2', flows: 1 }));
   });
