@@ -161,7 +161,9 @@ describe('layers', () => {
     const makers = files.filter(
       ({ path, text }) => path.includes('replicator/src/') && /\bas Command\b/.test(text),
     );
-    expect(makers.map(({ path }) => path)).toEqual(['packages/replicator/src/path/plan.ts']);
+    expect(makers.map(({ path }) => path)).toEqual([
+      'packages/replicator/src/data-thread/planner/plan.ts',
+    ]);
   });
 
   it('one file of the replicator writes flows to the kernel', () => {
@@ -169,7 +171,9 @@ describe('layers', () => {
       ({ package: name, text }) =>
         name === '@raftwall/replicator' && /(kernel\.execute|\.newBatch)\(/.test(text),
     );
-    expect(writers.map(({ path }) => path)).toEqual(['packages/replicator/src/path/flow-batch.ts']);
+    expect(writers.map(({ path }) => path)).toEqual([
+      'packages/replicator/src/data-thread/flow-batch.ts',
+    ]);
   });
 
   it('imports go the allowed way only', () => {

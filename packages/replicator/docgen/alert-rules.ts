@@ -1,4 +1,4 @@
-import { problemKinds } from '../src/operator/health/registry/problems.ts';
+import { problemKinds } from '../src/health/registry/problems.ts';
 import { type AlertKind, alertKinds } from './alert-kinds.ts';
 
 const marker =

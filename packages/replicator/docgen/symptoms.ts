@@ -1,4 +1,4 @@
-import type { HealthCode } from '../src/operator/health/registry/problems.ts';
+import type { HealthCode } from '../src/health/registry/problems.ts';
 
 /** Something that an operator notices, before any code is known. The texts are Markdown. */
 export interface Symptom {

@@ -1,6 +1,6 @@
-import type { ProblemKind } from '../src/operator/health/registry/problem-kind.ts';
-import { problemKinds } from '../src/operator/health/registry/problems.ts';
-import { rejoin } from '../src/operator/health/registry/shared-remedies.ts';
+import type { ProblemKind } from '../src/health/registry/problem-kind.ts';
+import { problemKinds } from '../src/health/registry/problems.ts';
+import { rejoin } from '../src/health/registry/shared-remedies.ts';
 import { type Symptom, symptoms } from './symptoms.ts';
 
 const introduction = `# Troubleshooting

@@ -6,9 +6,9 @@ import {
 } from '@raftwall/flow-table';
 import { EntryType, type Entry as LogEntry } from 'raft-ts';
 import { isReplied } from '../src/flows/tcp-tracking.ts';
+import { isEstablishedTcp } from '../src/kernel/entry-timeouts.ts';
 import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../src/log/command.ts';
 import { replicationDefaults } from '../src/options.ts';
-import { isEstablishedTcp } from '../src/path/hold.ts';
 import type { Consensus, Outcome } from '../src/ports.ts';
 import type { Connection } from './connection.ts';
 import { type Entry, originalKeyOf } from './conntrack-model.ts';

@@ -1,11 +1,11 @@
-import { FrameKind, frameFields } from '../src/cluster/steering/frames.ts';
+import { bucketCount, noOwner } from '../src/log/steering-map.ts';
+import { FrameKind, frameFields } from '../src/steering/frames.ts';
 import {
   type SteeringKernel,
   type SteeringLink,
   type SteeringRules,
   uncomparedGateways,
-} from '../src/cluster/steering/port.ts';
-import { bucketCount, noOwner } from '../src/log/steering-map.ts';
+} from '../src/steering/port.ts';
 import { numberOf } from './site-plan.ts';
 import type { World } from './world.ts';
 

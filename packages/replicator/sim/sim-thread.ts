@@ -1,7 +1,7 @@
 import type { Random } from 'raft-ts/testing';
-import type { FromPath, PathChannel } from '../src/path/channel.ts';
-import { DataPath, type PathPorts } from '../src/path/data-path.ts';
-import type { PathSetup } from '../src/path/setup.ts';
+import { DataPath, type PathPorts } from '../src/data-thread/data-loop.ts';
+import type { FromPath, PathChannel } from '../src/data-thread/messages/channel.ts';
+import type { PathSetup } from '../src/data-thread/setup.ts';
 
 const delayMsMax = 0.5;
 /** Either thread is sometimes busy for longer. */

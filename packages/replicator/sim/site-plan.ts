@@ -1,6 +1,7 @@
 import { Protocol } from '@raftwall/netlink/constants';
 import { type RaftNodeOptions, timingProfiles } from 'raft-ts';
 import type { Random } from 'raft-ts/testing';
+import type { CacheSizes } from '../src/data-thread/setup.ts';
 import {
   activityDefaults,
   applierDefaults,
@@ -14,7 +15,6 @@ import {
   roomDefaults,
   type VrrpMode,
 } from '../src/options.ts';
-import type { CacheSizes } from '../src/path/setup.ts';
 import { lossyRules } from './lossy-modes.ts';
 import { simTimeouts } from './sim-kernel.ts';
 import type { SiteKind } from './site-kinds.ts';

@@ -13,8 +13,8 @@ import {
 import { l4, setAddress, setTuples } from '../../../netlink/test/support/entries.ts';
 import { KernelClient } from '../../../netlink/test/support/kernel-client.ts';
 import { TestNamespace } from '../../../netlink/test/support/namespace.ts';
-import { viewExpectation } from '../../../replicator/src/operator/views/expectation-view.ts';
-import { viewFlow } from '../../../replicator/src/operator/views/flow-view.ts';
+import { viewExpectation } from '../../../replicator/src/views/expectation-view.ts';
+import { viewFlow } from '../../../replicator/src/views/flow-view.ts';
 import { flowLine } from '../../src/output/flow-line.ts';
 import { expectationXml, flowXml } from '../../src/output/flow-xml.ts';
 

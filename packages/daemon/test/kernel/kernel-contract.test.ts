@@ -9,7 +9,7 @@ import { Connection } from '../../../replicator/sim/connection.ts';
 import { ConntrackModel } from '../../../replicator/sim/conntrack-model.ts';
 import { SimKernel } from '../../../replicator/sim/sim-kernel.ts';
 import { copyOfFlow } from '../../../replicator/src/flows/packed-flows.ts';
-import { isSuspectDestroy } from '../../../replicator/src/path/hold.ts';
+import { isSuspectDestroy } from '../../../replicator/src/kernel/entry-timeouts.ts';
 import {
   type Clock,
   Errno,

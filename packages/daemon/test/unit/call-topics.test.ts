@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { committedFlows } from '../../../replicator/src/operator/admin/newest-flows.ts';
-import { orderResult, orderStep } from '../../../replicator/src/operator/admin/order-relay.ts';
+import { decodePeerMessage } from '../../../replicator/src/calls/messages.ts';
 import { drillCounters } from '../../../replicator/src/operator/drill/counter-service.ts';
-import { decodePeerMessage } from '../../../replicator/src/table/relay/messages.ts';
+import { committedFlows } from '../../../replicator/src/operator/flows/newest-flows.ts';
+import { orderResult, orderStep } from '../../../replicator/src/operator/orders/order-relay.ts';
 import { emptyProfile } from '../../src/health/compare/profile.ts';
 import { listingDocument, memberProfile } from '../../src/health/compare/topics.ts';
 import { reportFile } from '../../src/operator/bug-report.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
-import type { NodeStatus } from '../../../replicator/src/operator/views/status.ts';
+import type { NodeStatus } from '../../../replicator/src/views/status.ts';
 import { daemonLogs } from '../../src/daemon-logs.ts';
 import { type Cluster, type Firewall, hasCommit, olderTree } from '../../src/index.ts';
 import { Sessions } from '../support/sessions.ts';

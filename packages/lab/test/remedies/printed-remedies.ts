@@ -9,7 +9,7 @@ const files = [
   ...doctor.flatMap((folder) =>
     readdirSync(join(packages, folder)).map((name) => `${folder}/${name}`),
   ),
-  'replicator/src/operator/views/reasons.ts',
+  'replicator/src/views/reasons.ts',
   'daemon/src/runtime/failure-text.ts',
   'daemon/src/config/certificate-terms.ts',
   'daemon/src/offline/command.ts',

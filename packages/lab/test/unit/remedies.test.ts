@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { problemKinds } from '../../../replicator/src/operator/health/registry/problems.ts';
+import { problemKinds } from '../../../replicator/src/health/registry/problems.ts';
 import { remedyCases } from '../remedies/cases.ts';
 import { isApplicable, remediesInSource } from '../remedies/printed-remedies.ts';
 

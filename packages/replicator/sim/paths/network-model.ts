@@ -5,8 +5,8 @@ import type {
   NetworkTables,
   Route,
   TakeoverAdditions,
-} from '../../src/reach/network.ts';
-import { NetworkIndex } from '../../src/reach/network-index.ts';
+} from '../../src/path-checks/network.ts';
+import { NetworkIndex } from '../../src/path-checks/network-index.ts';
 import { numberOf, vipOf } from '../site-plan.ts';
 import type { World } from '../world.ts';
 import {

@@ -1,4 +1,4 @@
-import { isAmong } from '../../src/operator/health/registry/problems.ts';
+import { isAmong } from '../../src/health/registry/problems.ts';
 import type { Machine } from '../machine.ts';
 import type { Site } from '../site.ts';
 import { Violation } from '../world.ts';

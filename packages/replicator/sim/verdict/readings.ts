@@ -1,4 +1,4 @@
-import type { Health } from '../../src/operator/views/health.ts';
+import type { Health } from '../../src/views/health.ts';
 import type { Machine } from '../machine.ts';
 import type { Site } from '../site.ts';
 

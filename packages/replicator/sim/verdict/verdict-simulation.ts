@@ -1,5 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { Health } from '../../src/operator/views/health.ts';
+import type { Health } from '../../src/views/health.ts';
 import { isSynthetic } from '../conntrack-model.ts';
 import type { Machine } from '../machine.ts';
 import type { Host, Observer } from '../sim-host.ts';

@@ -1,7 +1,7 @@
 import { CommandFormatError } from '../errors.ts';
 import type { NodeContext } from '../log/node-context.ts';
-import { decodePeerMessage, encodePeerMessage, PeerMessageKind } from '../table/relay/messages.ts';
 import { until } from '../tasks.ts';
+import { decodePeerMessage, encodePeerMessage, PeerMessageKind } from './messages.ts';
 import type { Topic } from './topic.ts';
 
 type Dependencies = Pick<NodeContext, 'consensus' | 'clock' | 'logger' | 'newId'>;

@@ -1,9 +1,9 @@
+import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../calls/messages.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import type { VrrpPriority } from '../ports.ts';
 import { beaconMs } from '../role/contact.ts';
 import type { Peer } from '../role/state.ts';
-import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../table/relay/messages.ts';
 import { Alarm, nextBeatMs } from '../tasks.ts';
 
 export interface BeaconsOptions {

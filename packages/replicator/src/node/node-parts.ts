@@ -1,30 +1,30 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { PeerCalls } from '../calls/peer-calls.ts';
+import { Questions } from '../calls/questions.ts';
+import type { Capture } from '../capture/capture.ts';
 import { Announcer } from '../cluster/announcer.ts';
-import { Departure } from '../cluster/departure.ts';
 import { FeatureAgreement } from '../cluster/feature-agreement.ts';
 import { JoinProgress } from '../cluster/join-progress.ts';
 import { LeaderDuties } from '../cluster/leader-duties.ts';
 import { LeadershipWatch } from '../cluster/leadership-watch.ts';
-import { Preparation } from '../cluster/preparation.ts';
 import { RollCall } from '../cluster/roll-call.ts';
+import type { ReplicatorDependencies } from '../dependencies.ts';
+import { Firewall } from '../firewall/firewall.ts';
 import type { GroupSelectors } from '../flows/group-selectors.ts';
+import type { TrafficGroup } from '../group/traffic-group.ts';
 import type { NodeContext } from '../log/node-context.ts';
-import { Questions } from '../log/questions.ts';
-import { PromotionTimes } from '../operator/admin/promotion-times.ts';
-import { DigestWatch } from '../operator/checks/digest-watch.ts';
-import { Survey } from '../operator/checks/survey.ts';
-import { Verification } from '../operator/checks/verification.ts';
+import { Departure } from '../moves/departure.ts';
+import { Preparation } from '../moves/preparation.ts';
+import { PromotionTimes } from '../operator/member/promotion-times.ts';
+import { FirewallFlows } from '../operator/orders/firewall-flows.ts';
 import type { NodeOptions, ReplicatorOptions } from '../options.ts';
 import type { Consensus, HostFacts } from '../ports.ts';
+import { DifferenceList } from '../resync/difference-list.ts';
 import { policyOf } from '../role/modes/policies.ts';
 import { activeOf, isCapturing } from '../role/state.ts';
-import type { Capture } from '../table/capture/capture.ts';
-import { DifferenceList } from '../table/resync/difference-list.ts';
-import type { ReplicatorDependencies } from './dependencies.ts';
-import { Firewall } from './firewall.ts';
-import { FirewallFlows } from './firewall-flows.ts';
-import type { TrafficGroup } from './group.ts';
+import { DigestWatch } from '../verify/digest-watch.ts';
+import { Survey } from '../verify/survey.ts';
+import { Verification } from '../verify/verification.ts';
 
 /** The parts that a node has once, however many traffic groups there are. */
 export interface NodeParts {

@@ -1,8 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import { commitCaptured } from '../capture/settle.ts';
+import { CoverageBoard } from '../coverage/coverage-board.ts';
 import { RefusalError } from '../errors.ts';
 import { isPermanent } from '../flows/expectation-difference.ts';
 import { GroupSelectors } from '../flows/group-selectors.ts';
+import type { TrafficGroup } from '../group/traffic-group.ts';
 import { takeoverTopic } from '../log/activation-log.ts';
 import type { GroupState } from '../log/cluster-state.ts';
 import type * as Log from '../log/command.ts';
@@ -12,15 +15,12 @@ import { LateConsensus } from '../log/late-consensus.ts';
 import type { NodeDependencies } from '../log/node-context.ts';
 import type { SetBatch } from '../log/sets/set-table.ts';
 import type { AppliedListener } from '../log/state-machine.ts';
-import type { AdministeredNode, KernelSide } from '../operator/admin/administered-node.ts';
-import { FlowFeed } from '../operator/admin/flow-feed.ts';
-import { CoverageBoard } from '../operator/checks/coverage-board.ts';
+import type { AdministeredNode, KernelSide } from '../operator/member/administered-node.ts';
+import { FlowFeed } from '../operator/member/flow-feed.ts';
+import { kernelSideOf } from '../operator/status/kernel-side.ts';
 import { type NodeOptions, readinessDefaults, type VrrpMode } from '../options.ts';
 import type { Consensus, Outcome } from '../ports.ts';
-import { commitCaptured } from '../table/capture/settle.ts';
 import { Alarm, nextBeatMs, pause, Tasks } from '../tasks.ts';
-import type { TrafficGroup } from './group.ts';
-import { kernelSideOf } from './kernel-side.ts';
 import { type FirewallSetup, makeNodeParts, type NodeParts } from './node-parts.ts';
 
 /** A promotion takes less, unless there is no quorum. */

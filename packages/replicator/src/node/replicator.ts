@@ -1,9 +1,9 @@
+import type { PathChannel } from '../data-thread/messages/channel.ts';
+import type { ReplicatorDependencies } from '../dependencies.ts';
+import type { TrafficGroup } from '../group/traffic-group.ts';
 import type { NodeDependencies } from '../log/node-context.ts';
 import type { NodeOptions, ReplicatorOptions } from '../options.ts';
-import type { PathChannel } from '../path/channel.ts';
 import type { KernelTable } from '../ports.ts';
-import type { ReplicatorDependencies } from './dependencies.ts';
-import type { TrafficGroup } from './group.ts';
 import { ClusterNode } from './node.ts';
 
 /** For a data path in another thread, which has the kernel's sockets and the queues. */

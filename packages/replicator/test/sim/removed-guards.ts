@@ -53,9 +53,9 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a promotion injects what the kernel lacks',
     patches: [
-      patch('table/resync/promotion.ts', ') applier.enqueue(slot);', ') return;'),
-      patch('table/resync/promotion.ts', 'applier.enqueue(slot);\n    return true', 'return true'),
-      patch('table/resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
+      patch('resync/promotion.ts', ') applier.enqueue(slot);', ') return;'),
+      patch('resync/promotion.ts', 'applier.enqueue(slot);\n    return true', 'return true'),
+      patch('resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
     ],
     found: /survival/,
     site: 'sync',
@@ -63,23 +63,27 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a promotion does not restore what has ended in this kernel',
-    patches: [patch('table/resync/inspection.ts', 'return wasInKernel &&', 'return false &&')],
+    patches: [patch('resync/inspection.ts', 'return wasInKernel &&', 'return false &&')],
     found: /no return|stays ended/,
     site: 'ended',
     seed: 1,
   },
   {
     guard: 'flows that the kernel destroys with an address have not ended',
-    patches: [
-      patch('table/capture/destroys.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)'),
-    ],
+    patches: [patch('capture/destroys.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)')],
     found: /survival|forwarding/,
     site: 'async-mixed',
     seed: 38,
   },
   {
     guard: 'a former MASTER hands over the flows that only it has',
-    patches: [patch('path/plan-end.ts', 'return livesOn(wanted, entry, role)', 'return false')],
+    patches: [
+      patch(
+        'data-thread/planner/plan-end.ts',
+        'return livesOn(wanted, entry, role)',
+        'return false',
+      ),
+    ],
     found: /survival|the table lacks/,
     seed: 222,
   },
@@ -97,7 +101,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a batch that was dropped is sent again',
-    patches: [patch('table/capture/outbox.ts', "batch.state = 'again';")],
+    patches: [patch('capture/outbox.ts', "batch.state = 'again';")],
     found: /recovery|readiness|survival/,
     seed: 15,
   },
@@ -160,7 +164,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a standby deletes the entries that the table lacks',
-    patches: [patch('table/resync/standby-scan.ts', "action === 'delete' && !isOutdated", 'false')],
+    patches: [patch('resync/standby-scan.ts', "action === 'delete' && !isOutdated", 'false')],
     found: /recovery/,
     site: 'sync-pair-reuse',
     seed: 4,
@@ -182,11 +186,11 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a resync that a snapshot interrupts proves nothing',
     patches: [
       patch(
-        'table/inject/applier.ts',
+        'inject/applier.ts',
         'const changes = this.#modeChanges;',
         'const changes = this.#mode;',
       ),
-      patch('table/inject/applier.ts', 'changes === this.#modeChanges', 'changes === this.#mode'),
+      patch('inject/applier.ts', 'changes === this.#modeChanges', 'changes === this.#mode'),
     ],
     // The dump has to outlast the snapshot and the active node's next heartbeat.
     conditions: [
@@ -224,13 +228,13 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a standby creates new flows before they are committed',
-    patches: [patch('path/peer-records.ts', '!options.applier.writesKernel ||', 'true ||')],
+    patches: [patch('data-thread/peer-records.ts', '!options.applier.writesKernel ||', 'true ||')],
     found: /survival|the table lacks/,
     seed: 10,
   },
   {
     guard: 'a standby reports the flows that it forwards',
-    patches: [patch('path/local-events.ts', 'portId === 0 &&', 'false &&')],
+    patches: [patch('data-thread/local-events.ts', 'portId === 0 &&', 'false &&')],
     found: /forwarding|survival|recovery|no return/,
     site: 'routed',
     seed: 1,
@@ -238,8 +242,8 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'the firewall that saw the SYN leaves SYN_SENT before the SYN-ACK passes',
     patches: [
-      patch('path/arrivals.ts', "awaited.has(node ?? '') ||"),
-      patch('path/arrivals.ts', 'awaited.size > 0 &&', 'false &&'),
+      patch('data-thread/arrivals.ts', "awaited.has(node ?? '') ||"),
+      patch('data-thread/arrivals.ts', 'awaited.size > 0 &&', 'false &&'),
     ],
     found: /opening/,
     site: 'routed-blackout',
@@ -248,8 +252,12 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a flow with SNAT claims its port on all firewalls before its first reply passes',
     patches: [
-      patch('path/arrivals.ts', 'flow.status & ConntrackStatus.sourceNat', 'false'),
-      patch('path/plan-record.ts', 'verdict: Verdict.clashed', 'verdict: Verdict.taken'),
+      patch('data-thread/arrivals.ts', 'flow.status & ConntrackStatus.sourceNat', 'false'),
+      patch(
+        'data-thread/planner/plan-record.ts',
+        'verdict: Verdict.clashed',
+        'verdict: Verdict.taken',
+      ),
     ],
     found: /delivery|forwarding/,
     site: 'routed',
@@ -257,35 +265,35 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a commit changes only its own generation',
-    patches: [patch('path/commits.ts', 'else if (!known.isLogged) continue;')],
+    patches: [patch('data-thread/commits.ts', 'else if (!known.isLogged) continue;')],
     found: /opening|forwarding|survival|recovery|no return/,
     site: 'hasty',
     seed: 9,
   },
   {
     guard: 'a held reply waits for the kernels or the commit',
-    patches: [patch('path/sync-replies.ts', 'takenBy.includes(id)', 'true')],
+    patches: [patch('data-thread/sync-replies.ts', 'takenBy.includes(id)', 'true')],
     found: /sync/,
     site: 'sync',
     seed: 1,
   },
   {
     guard: "a held flow is looked up after the kernel's earlier events",
-    patches: [patch('path/rounds.ts', 'await readEvents(ports.kernel, ports.clock);')],
+    patches: [patch('data-thread/rounds.ts', 'await readEvents(ports.kernel, ports.clock);')],
     found: /survival|sync|no return/,
     site: 'sync',
     seed: 18,
   },
   {
     guard: 'a successor keeps the connections that it has in SYN_RECV',
-    patches: [patch('path/hold.ts', 'if (mayBeEstablished)', 'if (false)')],
+    patches: [patch('kernel/entry-timeouts.ts', 'if (mayBeEstablished)', 'if (false)')],
     found: /survival/,
     site: 'sync',
     seed: 11,
   },
   {
     guard: 'a firewall whose keepalived cannot take the VIPs is no standby',
-    patches: [patch('operator/health/facts/traffic.ts', 'rowOf(it).blocksTakeover', 'false')],
+    patches: [patch('health/facts/traffic.ts', 'rowOf(it).blocksTakeover', 'false')],
     found: /safe verdict/,
     site: 'verdict',
     seed: 129,
@@ -293,8 +301,8 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a safe verdict needs a proof',
     patches: [
-      patch('operator/health/judge/risk.ts', 'rowOf(it).risksSessions', 'false'),
-      patch('operator/health/judge/risk.ts', "it.proof?.state !== 'fresh'", 'false'),
+      patch('health/judge/risk.ts', 'rowOf(it).risksSessions', 'false'),
+      patch('health/judge/risk.ts', "it.proof?.state !== 'fresh'", 'false'),
     ],
     found: /safe verdict/,
     site: 'verdict',
@@ -302,7 +310,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a daemon reports its stop',
-    patches: [patch('operator/health/facts/own-plans.ts', 'if (this.#isStopping)', 'if (false)')],
+    patches: [patch('health/facts/own-plans.ts', 'if (this.#isStopping)', 'if (false)')],
     found: /planned work|safe verdict/,
     site: 'verdict',
     seed: 2,
@@ -310,11 +318,7 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a drain is a planned change',
     patches: [
-      patch(
-        'operator/health/facts/cluster-facts.ts',
-        "report.notReady?.reason === 'drained'",
-        'false',
-      ),
+      patch('health/facts/cluster-facts.ts', "report.notReady?.reason === 'drained'", 'false'),
     ],
     found: /planned work/,
     site: 'verdict',
@@ -322,16 +326,14 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a plan explains only the problems that it expects',
-    patches: [
-      patch('operator/health/judge/plans.ts', 'isAmong(problem, it.codes, it.reasons)', 'true'),
-    ],
+    patches: [patch('health/judge/plans.ts', 'isAmong(problem, it.codes, it.reasons)', 'true')],
     found: /lasting fault/,
     site: 'verdict',
     seed: 12,
   },
   {
     guard: 'a member reports the problems of its host',
-    patches: [patch('operator/health/report.ts', 'kindOf(code)?.isShared', 'false')],
+    patches: [patch('health/report.ts', 'kindOf(code)?.isShared', 'false')],
     found: /lasting fault/,
     site: 'verdict',
     seed: 49,

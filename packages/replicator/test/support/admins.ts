@@ -1,4 +1,4 @@
-import { Admin } from '../../src/operator/admin/admin.ts';
+import { Admin } from '../../src/operator/admin.ts';
 import type { FakeCluster } from './fake-cluster.ts';
 
 /** The operator's side of each member of a started cluster. */

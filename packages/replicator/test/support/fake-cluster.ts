@@ -8,6 +8,7 @@ import {
   ProposalUnknownError,
   type SnapshotMeta,
 } from 'raft-ts';
+import { decodePeerMessage, PeerMessageKind } from '../../src/calls/messages.ts';
 import { ClusterState } from '../../src/log/cluster-state.ts';
 import { type Command, CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
 import { ReplicatedStateMachine } from '../../src/log/state-machine.ts';
@@ -35,7 +36,6 @@ import type {
   RouteSink,
   VrrpState,
 } from '../../src/ports.ts';
-import { decodePeerMessage, PeerMessageKind } from '../../src/table/relay/messages.ts';
 import { FakeArrivals } from './fake-arrivals.ts';
 import { FakeKernel } from './fake-kernel.ts';
 import { ManualClock, settle } from './manual-clock.ts';

@@ -1,5 +1,5 @@
+import { DataPath } from '../../src/data-thread/data-loop.ts';
 import { replicationDefaults } from '../../src/options.ts';
-import { DataPath } from '../../src/path/data-path.ts';
 import { activeCluster } from './fake-cluster.ts';
 import { FakeKernel } from './fake-kernel.ts';
 import { ManualClock } from './manual-clock.ts';

@@ -1,8 +1,8 @@
 import type { PeerContact } from 'raft-ts';
-import { Admin } from '../../src/operator/admin/admin.ts';
-import { HealthWatch } from '../../src/operator/admin/health-watch.ts';
-import type { Problem } from '../../src/operator/views/health.ts';
+import { Admin } from '../../src/operator/admin.ts';
+import { HealthWatch } from '../../src/operator/status/health-watch.ts';
 import type { VrrpMode } from '../../src/options.ts';
+import type { Problem } from '../../src/views/health.ts';
 import { FakeCluster, type FakeNode } from './fake-cluster.ts';
 
 /** A node with the health check that the daemon gives it. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { alertKinds } from '../../docgen/alert-kinds.ts';
 import { withProblemAlerts } from '../../docgen/alert-rules.ts';
-import { problemKinds } from '../../src/operator/health/registry/problems.ts';
+import { problemKinds } from '../../src/health/registry/problems.ts';
 
 it('the alerts for problems are those of the registry', async () => {
   const path = '../../../../deploy/prometheus/raftwall-alerts.yml';

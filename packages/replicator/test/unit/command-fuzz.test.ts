@@ -8,7 +8,7 @@ import {
   DifferenceKind,
   DifferenceList,
   decodeDifferences,
-} from '../../src/table/resync/difference-list.ts';
+} from '../../src/resync/difference-list.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

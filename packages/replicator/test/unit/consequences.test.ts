@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { linkProblems } from '../../src/operator/health/facts/link-problems.ts';
-import { withConsequences } from '../../src/operator/health/judge/consequences.ts';
-import { healthOf } from '../../src/operator/health/judge/judge.ts';
-import { kindOf, problem, problemKinds } from '../../src/operator/health/registry/problems.ts';
+import { linkProblems } from '../../src/health/facts/link-problems.ts';
+import { withConsequences } from '../../src/health/judge/consequences.ts';
+import { healthOf } from '../../src/health/judge/judge.ts';
+import { kindOf, problem, problemKinds } from '../../src/health/registry/problems.ts';
 import { flowOf } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Admin } from '../../src/operator/admin/admin.ts';
-import { problem } from '../../src/operator/health/registry/problems.ts';
-import type { FlowQuery } from '../../src/operator/views/admin-port.ts';
+import { problem } from '../../src/health/registry/problems.ts';
+import { Admin } from '../../src/operator/admin.ts';
+import type { FlowQuery } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';

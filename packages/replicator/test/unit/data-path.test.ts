@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
+import { Reason } from '../../src/data-thread/data-loop.ts';
+import { FreezeWatch } from '../../src/data-thread/freeze-watch.ts';
+import { eventsPerReceipt } from '../../src/data-thread/messages/channel.ts';
+import { RecordReader, RecordWriter } from '../../src/data-thread/messages/record-list.ts';
+import { GenerationClock } from '../../src/data-thread/records/generation-clock.ts';
 import { packFlows } from '../../src/flows/packed-flows.ts';
-import { eventsPerReceipt } from '../../src/path/channel.ts';
-import { Reason } from '../../src/path/data-path.ts';
-import { FreezeWatch } from '../../src/path/freeze-watch.ts';
-import { GenerationClock } from '../../src/path/generation-clock.ts';
-import { RecordReader, RecordWriter } from '../../src/path/record-list.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 import { pair } from '../support/linked-paths.ts';

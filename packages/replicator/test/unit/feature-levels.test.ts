@@ -3,8 +3,8 @@ import { type ClusterConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
 import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
-import { Admin } from '../../src/operator/admin/admin.ts';
-import { TokenLog } from '../../src/operator/admin/token-log.ts';
+import { Admin } from '../../src/operator/admin.ts';
+import { TokenLog } from '../../src/operator/token-log.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 
 const adminOf = ({ replicator }: FakeNode) =>

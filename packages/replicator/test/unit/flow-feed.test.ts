@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Admin } from '../../src/operator/admin/admin.ts';
-import type { FlowEvent, FlowQuery } from '../../src/operator/views/admin-port.ts';
+import { Admin } from '../../src/operator/admin.ts';
+import type { FlowEvent, FlowQuery } from '../../src/views/admin-port.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

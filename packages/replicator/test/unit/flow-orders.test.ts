@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Admin } from '../../src/operator/admin/admin.ts';
+import { Admin } from '../../src/operator/admin.ts';
 import { Admins } from '../support/admins.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';

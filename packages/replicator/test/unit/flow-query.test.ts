@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseAddress } from '../../src/flows/address.ts';
-import type { FlowQuery } from '../../src/operator/views/admin-port.ts';
-import { compileQuery } from '../../src/operator/views/flow-view.ts';
+import type { FlowQuery } from '../../src/views/admin-port.ts';
+import { compileQuery } from '../../src/views/flow-view.ts';
 import { type FlowSpec, flowOf } from '../support/flows.ts';
 
 /** To 203.0.113.2:443, which DNAT sends to 10.0.0.5:8443. */

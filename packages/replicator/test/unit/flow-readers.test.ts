@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Admin } from '../../src/operator/admin/admin.ts';
-import type { FlowQuery, FlowView } from '../../src/operator/views/admin-port.ts';
+import type { Admin } from '../../src/operator/admin.ts';
 import { replicationDefaults } from '../../src/options.ts';
+import type { FlowQuery, FlowView } from '../../src/views/admin-port.ts';
 import { Admins } from '../support/admins.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { GroupSelectors } from '../../src/flows/group-selectors.ts';
 import { SlotFlag } from '../../src/flows/local-flag.ts';
 import { CommandKind } from '../../src/log/command.ts';
-import { Admin } from '../../src/operator/admin/admin.ts';
+import { Admin } from '../../src/operator/admin.ts';
 import type { GroupOptions } from '../../src/options.ts';
 import { expected } from '../support/expectations.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';

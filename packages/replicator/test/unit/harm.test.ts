@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
+import { harmCounters } from '../../src/health/facts/harm-counters.ts';
+import { HarmWatch } from '../../src/health/facts/harm-watch.ts';
+import { problem } from '../../src/health/registry/problems.ts';
+import { decodeReport, encodeReport } from '../../src/health/report.ts';
 import { ReplicatorCounters } from '../../src/metrics.ts';
-import { harmCounters } from '../../src/operator/health/facts/harm-counters.ts';
-import { HarmWatch } from '../../src/operator/health/facts/harm-watch.ts';
-import { problem } from '../../src/operator/health/registry/problems.ts';
-import { decodeReport, encodeReport } from '../../src/operator/health/report.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
 async function calmCluster() {

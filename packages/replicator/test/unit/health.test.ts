@@ -1,9 +1,9 @@
 import type { ConnectionFailure } from 'raft-ts';
 import { describe, expect, it, vi } from 'vitest';
-import { connectionProblem } from '../../src/operator/health/facts/connection-problem.ts';
-import { problem } from '../../src/operator/health/registry/problems.ts';
-import { decodeReport, encodeReport } from '../../src/operator/health/report.ts';
-import { summaryOf } from '../../src/operator/health/summary.ts';
+import { connectionProblem } from '../../src/health/facts/connection-problem.ts';
+import { problem } from '../../src/health/registry/problems.ts';
+import { decodeReport, encodeReport } from '../../src/health/report.ts';
+import { summaryOf } from '../../src/health/summary.ts';
 import { replicationDefaults } from '../../src/options.ts';
 import { flowOf } from '../support/flows.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';

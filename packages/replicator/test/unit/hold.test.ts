@@ -1,8 +1,8 @@
 import { FlowAttribute, type FlowRecord } from '@raftwall/flow-table';
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
+import { Hold } from '../../src/kernel/entry-timeouts.ts';
 import { applierDefaults } from '../../src/options.ts';
-import { Hold } from '../../src/path/hold.ts';
 import { established, flowOf } from '../support/flows.ts';
 
 const hold = new Hold(applierDefaults);

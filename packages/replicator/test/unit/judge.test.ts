@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { factsOf } from '../../src/operator/health/facts/cluster-facts.ts';
-import { emptyMemory, healthOf, judge } from '../../src/operator/health/judge/judge.ts';
-import { planKinds } from '../../src/operator/health/registry/plan-kinds.ts';
-import { kindOf, problem, problemKinds } from '../../src/operator/health/registry/problems.ts';
+import { factsOf } from '../../src/health/facts/cluster-facts.ts';
+import { emptyMemory, healthOf, judge } from '../../src/health/judge/judge.ts';
+import { planKinds } from '../../src/health/registry/plan-kinds.ts';
+import { kindOf, problem, problemKinds } from '../../src/health/registry/problems.ts';
 import { flowOf } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 

@@ -4,7 +4,7 @@ import { bySize } from '../../../raft-ts/test/size.ts';
 import { site } from '../support/copying-site.ts';
 import { established, flowOf, Status } from '../support/flows.ts';
 
-// The numbers are those of "Known cases" in docs/internals/data-path.md.
+// The numbers are those of "Known cases" in docs/internals/data-thread.md.
 
 const [SYN_RECV, ESTABLISHED, TIME_WAIT] = [2, 3, 7];
 const use = (natPort: number, spec = {}) =>

@@ -1,7 +1,7 @@
 import { ConfigChangeInProgressError, LearnerNotLevelError } from 'raft-ts';
 import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
-import { Admin, type AdminOptions } from '../../src/operator/admin/admin.ts';
+import { Admin, type AdminOptions } from '../../src/operator/admin.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Admin } from '../../src/operator/admin/admin.ts';
+import { Admin } from '../../src/operator/admin.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 
 it('whom a new leader has not heard of yet is as reachable as the connection is, and its log is not known', async () => {

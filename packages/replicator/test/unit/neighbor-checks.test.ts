@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { NetworkModel } from '../../sim/paths/network-model.ts';
 import { gatewayAddress, newSegments } from '../../sim/paths/segment.ts';
 import { World } from '../../sim/world.ts';
-import { Layout } from '../../src/reach/layout.ts';
-import { NeighborChecks } from '../../src/reach/neighbor-checks.ts';
+import { Layout } from '../../src/path-checks/layout.ts';
+import { NeighborChecks } from '../../src/path-checks/neighbor-checks.ts';
 
 /** fw1 probes its neighbors, and the other firewalls only answer its doubts. So hours are cheap. */
 function probingFirewall(ids = ['fw1', 'fw2'], lanGateways: readonly string[] = []) {

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Admin } from '../../src/operator/admin/admin.ts';
-import type { NodeEvent } from '../../src/operator/views/admin-port.ts';
+import { Admin } from '../../src/operator/admin.ts';
+import type { NodeEvent } from '../../src/views/admin-port.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 
 /** What people are told by the API of a member. */

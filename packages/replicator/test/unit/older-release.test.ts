@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { connectionProblem } from '../../src/operator/health/facts/connection-problem.ts';
-import { refusalOfReport } from '../../src/operator/health/older-release.ts';
-import { encodeReport } from '../../src/operator/health/report.ts';
+import { connectionProblem } from '../../src/health/facts/connection-problem.ts';
+import { refusalOfReport } from '../../src/health/older-release.ts';
+import { encodeReport } from '../../src/health/report.ts';
 
 const way = 'upgrade to 0.5.0 first, or stop all members and upgrade them together';
 

@@ -1,10 +1,10 @@
 import { FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
-import { FlowClasses } from '../../src/reach/flow-classes.ts';
-import { Layout } from '../../src/reach/layout.ts';
-import type { Network, Route, RouteQuery } from '../../src/reach/network.ts';
-import { NetworkIndex } from '../../src/reach/network-index.ts';
-import { PathSample } from '../../src/reach/path-sample.ts';
+import { FlowClasses } from '../../src/path-checks/flow-classes.ts';
+import { Layout } from '../../src/path-checks/layout.ts';
+import type { Network, Route, RouteQuery } from '../../src/path-checks/network.ts';
+import { NetworkIndex } from '../../src/path-checks/network-index.ts';
+import { PathSample } from '../../src/path-checks/path-sample.ts';
 import { type FlowSpec, flowOf, Status } from '../support/flows.ts';
 
 function routeOf(network: string, link: string, table = 254): Route {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { parseAddress } from '../../src/flows/address.ts';
-import { factsOf } from '../../src/operator/health/facts/cluster-facts.ts';
-import { emptyMemory, judge } from '../../src/operator/health/judge/judge.ts';
-import { problem } from '../../src/operator/health/registry/problems.ts';
-import { statusOf } from '../../src/reach/findings.ts';
-import { FlowFindings } from '../../src/reach/flow-findings.ts';
+import { factsOf } from '../../src/health/facts/cluster-facts.ts';
+import { emptyMemory, judge } from '../../src/health/judge/judge.ts';
+import { problem } from '../../src/health/registry/problems.ts';
+import { statusOf } from '../../src/path-checks/findings.ts';
+import { FlowFindings } from '../../src/path-checks/flow-findings.ts';
 import { flowOf } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
+import { Verdict } from '../../src/data-thread/messages/peer-message.ts';
+import { plan } from '../../src/data-thread/planner/plan.ts';
+import { Reason, RowNote } from '../../src/data-thread/planner/plan-facts.ts';
 import { isReplied } from '../../src/flows/tcp-tracking.ts';
+import { Hold } from '../../src/kernel/entry-timeouts.ts';
 import { applierDefaults } from '../../src/options.ts';
-import { Hold } from '../../src/path/hold.ts';
-import { Verdict } from '../../src/path/peer-message.ts';
-import { plan } from '../../src/path/plan.ts';
-import { Reason, RowNote } from '../../src/path/plan-facts.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
 const { beLiberal, maxAckSet } = ConntrackTcpFlag;
@@ -284,7 +284,7 @@ it.each(rows)('%s, %s: %s', (reason, _, result, examples) => {
 
 it('data-path.md lists these cases, and every reason has one', () => {
   const page = readFileSync(
-    new URL('../../../../docs/internals/data-path.md', import.meta.url),
+    new URL('../../../../docs/internals/data-thread.md', import.meta.url),
     'utf8',
   );
   const table = rows.map(

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
-import { Admin } from '../../src/operator/admin/admin.ts';
+import { Admin } from '../../src/operator/admin.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 
 it.each([

@@ -174,7 +174,7 @@ describe('the sources', () => {
 
   it('assign the role in one file, and set the injection mode in one', () => {
     expect(having(/\.role = /)).toEqual(['role/step.ts']);
-    expect(having(/\.setMode\(/)).toEqual(['node/group.ts']);
+    expect(having(/\.setMode\(/)).toEqual(['group/traffic-group.ts']);
   });
 
   it('name a VRRP mode only in its type', () => {

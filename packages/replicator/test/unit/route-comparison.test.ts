@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { Layout } from '../../src/reach/layout.ts';
-import type { Leg } from '../../src/reach/messages.ts';
-import type { Link, Route, RouteResult, TakeoverAdditions } from '../../src/reach/network.ts';
-import { compareRoutes } from '../../src/reach/route-comparison.ts';
+import { Layout } from '../../src/path-checks/layout.ts';
+import type { Leg } from '../../src/path-checks/messages.ts';
+import type { Link, Route, RouteResult, TakeoverAdditions } from '../../src/path-checks/network.ts';
+import { compareRoutes } from '../../src/path-checks/route-comparison.ts';
 
 const outward: Route = {
   network: '0.0.0.0/0',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Admin } from '../../src/operator/admin/admin.ts';
-import type { VerifyReport } from '../../src/operator/views/admin-port.ts';
+import { Admin } from '../../src/operator/admin.ts';
 import { applierDefaults, captureDefaults } from '../../src/options.ts';
+import type { VerifyReport } from '../../src/views/admin-port.ts';
 import { expected, session } from '../support/expectations.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';

@@ -1,7 +1,7 @@
 import { FlowAttribute } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
-import { Admin } from '../../src/operator/admin/admin.ts';
+import { Admin } from '../../src/operator/admin.ts';
 import { applierDefaults, replicationDefaults } from '../../src/options.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf } from '../support/flows.ts';

@@ -1,18 +1,13 @@
 import { expect, it } from 'vitest';
-import { countOf } from '../../src/cluster/steering/buckets.ts';
-import { helloFrame, readAnswer, readHello } from '../../src/cluster/steering/frames.ts';
-import {
-  effectiveOwners,
-  Standing,
-  wantedOwners,
-  withMember,
-} from '../../src/cluster/steering/owners.ts';
-import { Steering } from '../../src/cluster/steering/steering.ts';
-import { Ties } from '../../src/cluster/steering/ties.ts';
 import { ClusterState } from '../../src/log/cluster-state.ts';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
 import { noOwner, noSteering } from '../../src/log/steering-map.ts';
-import { steeringProblems } from '../../src/operator/admin/steering-report.ts';
+import { steeringProblems } from '../../src/operator/status/steering-report.ts';
+import { countOf } from '../../src/steering/buckets.ts';
+import { helloFrame, readAnswer, readHello } from '../../src/steering/frames.ts';
+import { effectiveOwners, Standing, wantedOwners, withMember } from '../../src/steering/owners.ts';
+import { Steering } from '../../src/steering/steering.ts';
+import { Ties } from '../../src/steering/ties.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 const { eligible, owner, spare, empty, faulty } = Standing;

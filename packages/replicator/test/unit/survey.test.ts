@@ -1,8 +1,8 @@
 import { ProposalUnknownError } from 'raft-ts';
 import { describe, expect, it, vi } from 'vitest';
 import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
-import { Admin } from '../../src/operator/admin/admin.ts';
-import type { SurveyReport } from '../../src/operator/views/admin-port.ts';
+import { Admin } from '../../src/operator/admin.ts';
+import type { SurveyReport } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { settle } from '../support/manual-clock.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
-import { Admin, type AdminOptions } from '../../src/operator/admin/admin.ts';
+import { Admin, type AdminOptions } from '../../src/operator/admin.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 
 const transferTimeoutMs = 5_000;

@@ -1,12 +1,12 @@
 import { FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { KeyRanges } from '../../src/flows/key-ranges.ts';
-import { listRows, TableComparison } from '../../src/operator/checks/table-comparison.ts';
 import {
   DifferenceKind,
   DifferenceList,
   decodeDifferences,
-} from '../../src/table/resync/difference-list.ts';
+} from '../../src/resync/difference-list.ts';
+import { listRows, TableComparison } from '../../src/verify/table-comparison.ts';
 import { flowOf } from '../support/flows.ts';
 
 const INDEX = 10;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
-import { Admin } from '../../src/operator/admin/admin.ts';
+import { Admin } from '../../src/operator/admin.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

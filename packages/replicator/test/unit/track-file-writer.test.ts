@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { TrackFileWriter } from '../../src/cluster/track-file-writer.ts';
+import { TrackFileWriter } from '../../src/group/track-file-writer.ts';
 import { ReplicatorCounters } from '../../src/metrics.ts';
 
 it('a write of the track file that fails is counted, and repeated until it succeeds', () => {

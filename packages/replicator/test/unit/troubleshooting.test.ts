@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { troubleshootingPage } from '../../docgen/troubleshooting.ts';
-import { problemKinds } from '../../src/operator/health/registry/problems.ts';
+import { problemKinds } from '../../src/health/registry/problems.ts';
 
 it('the troubleshooting page is that of the registry', async () => {
   await expect(troubleshootingPage()).toMatchFileSnapshot(

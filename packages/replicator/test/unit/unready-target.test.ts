@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Preparation } from '../../src/cluster/preparation.ts';
 import { CommandKind } from '../../src/log/command.ts';
+import { Preparation } from '../../src/moves/preparation.ts';
 
 const prepareMs = 2_000;
 

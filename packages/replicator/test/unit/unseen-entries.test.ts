@@ -1,7 +1,7 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
+import { isPathMessage } from '../../src/data-thread/messages/peer-message.ts';
 import { replicationDefaults } from '../../src/options.ts';
-import { isPathMessage } from '../../src/path/peer-message.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { factsOf } from '../../src/operator/health/facts/cluster-facts.ts';
-import { OwnPlans } from '../../src/operator/health/facts/own-plans.ts';
-import { type ReportedProofs, withProofs } from '../../src/operator/health/facts/proof-board.ts';
-import { emptyMemory, healthOf, judge } from '../../src/operator/health/judge/judge.ts';
-import { problem } from '../../src/operator/health/registry/problems.ts';
-import { encodeReport } from '../../src/operator/health/report.ts';
+import { factsOf } from '../../src/health/facts/cluster-facts.ts';
+import { OwnPlans } from '../../src/health/facts/own-plans.ts';
+import { type ReportedProofs, withProofs } from '../../src/health/facts/proof-board.ts';
+import { emptyMemory, healthOf, judge } from '../../src/health/judge/judge.ts';
+import { problem } from '../../src/health/registry/problems.ts';
+import { encodeReport } from '../../src/health/report.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
 it('a firewall that has announced its stop is no standby', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { viewFlow } from '../../src/operator/views/flow-view.ts';
 import { replicationDefaults } from '../../src/options.ts';
+import { viewFlow } from '../../src/views/flow-view.ts';
 import { Admins } from '../support/admins.ts';
 import { site } from '../support/copying-site.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { PathEvent, portIdFactor } from '../../src/path/channel.ts';
-import { RecordReader } from '../../src/path/record-list.ts';
+import { PathEvent, portIdFactor } from '../../src/data-thread/messages/channel.ts';
+import { RecordReader } from '../../src/data-thread/messages/record-list.ts';
 import { flowOf, Status } from '../support/flows.ts';
 import { pair } from '../support/linked-paths.ts';
 

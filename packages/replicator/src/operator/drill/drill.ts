@@ -1,11 +1,11 @@
 import { RefusalError } from '../../errors.ts';
 import { activeOf } from '../../role/state.ts';
 import { pause, until } from '../../tasks.ts';
-import type { AdministeredNode } from '../admin/administered-node.ts';
-import { throughLog } from '../admin/quorum.ts';
-import { type Switchover, unknownGroup } from '../admin/switchover.ts';
-import type { DrillMove, DrillReport, DrillRequest, DrillTraffic } from '../views/admin-port.ts';
-import type { NodeStatus } from '../views/status.ts';
+import type { DrillMove, DrillReport, DrillRequest, DrillTraffic } from '../../views/admin-port.ts';
+import type { NodeStatus } from '../../views/status.ts';
+import { type Switchover, unknownGroup } from '../changes/switchover.ts';
+import type { AdministeredNode } from '../member/administered-node.ts';
+import { throughLog } from '../member/quorum.ts';
 import { MoveWatch } from './move-watch.ts';
 
 /** Sends the packets of a synthetic flow to a virtual address, and hears the answers. */

@@ -1,4 +1,4 @@
-import type { DrillMove } from '../views/admin-port.ts';
+import type { DrillMove } from '../../views/admin-port.ts';
 
 /** The times of one move of a drill, counted from its request. */
 export class MoveWatch {

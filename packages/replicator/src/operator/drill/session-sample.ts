@@ -1,7 +1,7 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { AF_INET, Protocol } from '@raftwall/netlink/constants';
 import { formatAddress } from '../../flows/address.ts';
-import { isEstablishedTcp } from '../../path/hold.ts';
+import { isEstablishedTcp } from '../../kernel/entry-timeouts.ts';
 import type { EntryScan, IdentifiedEntry } from './port.ts';
 import type { SessionCounts } from './session-history.ts';
 import type { LiveSession } from './watched-session.ts';

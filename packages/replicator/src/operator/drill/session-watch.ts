@@ -1,4 +1,4 @@
-import type { DrillTraffic } from '../views/admin-port.ts';
+import type { DrillTraffic } from '../../views/admin-port.ts';
 import type { MoveState, TrafficWatch } from './drill.ts';
 import { Judgement } from './judgement.ts';
 import type { SessionCounts } from './session-history.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { FlowFields } from '@raftwall/flow-table';
 import { pause } from '../../tasks.ts';
-import type { AdministeredNode } from '../admin/administered-node.ts';
+import type { AdministeredNode } from '../member/administered-node.ts';
 import { CounterService } from './counter-service.ts';
 import type { TrafficWatch } from './drill.ts';
 import type { Mover } from './judgement.ts';

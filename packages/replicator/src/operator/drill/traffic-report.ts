@@ -1,5 +1,5 @@
+import type { DrillInterface, DrillTraffic } from '../../views/admin-port.ts';
 import { listText } from '../../wording.ts';
-import type { DrillInterface, DrillTraffic } from '../views/admin-port.ts';
 import { type InterfaceFinding, isFault, type Mover } from './judgement.ts';
 
 export interface DrillScene {

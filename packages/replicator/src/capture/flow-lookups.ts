@@ -1,0 +1,49 @@
+import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import type { TableContext } from '../group-context.ts';
+
+/** Flows whose events lack something that the log needs. They are looked up in batches, and a resync finds those beyond the limit. */
+export class FlowLookups {
+  readonly #context: TableContext;
+  /** Oldest first. */
+  readonly #waiting = new Map<string, { readonly flow: FlowFields; readonly sinceMs: number }>();
+  #isRunning = false;
+
+  constructor(context: TableContext) {
+    this.#context = context;
+  }
+
+  /** For how long the oldest has waited; 0 without one. */
+  get oldestMs(): number {
+    const [oldest] = this.#waiting.values();
+    return oldest ? this.#context.clock.nowMs() - oldest.sinceMs : 0;
+  }
+
+  add(key: FlowKeyProbe, flow: FlowFields): void {
+    const { options, counters, clock } = this.#context;
+    if (this.#waiting.size >= options.capture.lookupsMax) counters.lookupsDropped += 1;
+    else this.#waiting.set(key.text(), { flow: copyOfFlow(flow), sinceMs: clock.nowMs() });
+  }
+
+  /** An event has overtaken the flow's look-up. Without a key, all are forgotten. */
+  forget(key?: FlowKeyProbe): void {
+    if (key === undefined) this.#waiting.clear();
+    else if (this.#waiting.size > 0) this.#waiting.delete(key.text());
+  }
+
+  async run(onFound: (entry: FlowFields) => void, onDone: () => void): Promise<void> {
+    const { kernel, options, counters, dispatch } = this.#context;
+    const onLost = (): void => dispatch({ kind: 'events-lost' });
+    if (this.#waiting.size >= options.capture.lookupsMax) onLost();
+    if (this.#isRunning || this.#waiting.size === 0) return;
+    const asked = [...this.#waiting];
+    const flows = asked.map(([, { flow }]) => flow);
+    const isCurrent = (at: number): boolean => this.#waiting.get(asked[at]![0]) === asked[at]![1];
+    this.#isRunning = true;
+    counters.lookups += asked.length;
+    await kernel.lookup(flows, 'original', (at, it) => isCurrent(at) && onFound(it)).catch(onLost);
+    for (const [at, [name]] of asked.entries()) if (isCurrent(at)) this.#waiting.delete(name);
+    this.#isRunning = false;
+    onDone();
+  }
+}

@@ -1,0 +1,197 @@
+import {
+  FlowAttribute,
+  type FlowFields,
+  type FlowKeyProbe,
+  FlowRecord,
+  OperationCells,
+  OperationKind,
+  type OperationWriter,
+  PROBE_WORDS_MAX,
+} from '@raftwall/flow-table';
+import { mergeFlow } from '../flows/merge-flow.ts';
+
+/** What a window knows of a flow. `replace` is a delete and a create of the same tuple: two flows, nothing merged (K2). */
+export const PendingKind = {
+  cancelled: 0,
+  create: 1,
+  update: 2,
+  delete: 3,
+  replace: 4,
+  touch: 5,
+} as const;
+
+/** What is packed for each kind; the delete of a `replace` is added when it is written. */
+const operationOf: Readonly<Record<number, OperationKind>> = {
+  [PendingKind.create]: OperationKind.create,
+  [PendingKind.update]: OperationKind.update,
+  [PendingKind.delete]: OperationKind.delete,
+  [PendingKind.replace]: OperationKind.create,
+  [PendingKind.touch]: OperationKind.touch,
+};
+
+const unpacked = new FlowRecord();
+
+/**
+ * Flows of one capture window, coalesced: one cell per flow, in the order in which they first changed. Cells are passed on
+ * from window to window, so that a window makes no garbage.
+ */
+export class PendingFlows {
+  #cells = new OperationCells();
+  #kinds = new Uint8Array(64);
+  /** Those that each cell's operation carries. */
+  #attributes = new Uint16Array(64);
+  /** Of the connection that each cell creates; 0 if it creates none, or the other firewalls do not know of it. */
+  #generations = new Float64Array(64);
+  #keys = new Uint32Array(64 * PROBE_WORDS_MAX);
+  /** Open addressing: cell number + 1, 0 for a free place; at most half full. */
+  #index = new Uint32Array(128);
+  #size = 0;
+  #live = 0;
+
+  /** Cells in use, cancelled ones included. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Flows that would be written. */
+  get live(): number {
+    return this.#live;
+  }
+
+  /** Cell of the flow, or -1. */
+  find(probe: FlowKeyProbe): number {
+    const mask = this.#index.length - 1;
+    for (let place = probe.hash & mask; ; place = (place + 1) & mask) {
+      const cell = this.#index[place]! - 1;
+      if (cell < 0) return -1;
+      if (probe.isStored(this.#keys, cell * PROBE_WORDS_MAX)) return cell;
+    }
+  }
+
+  kindOf(probe: FlowKeyProbe): number {
+    const cell = this.find(probe);
+    return cell < 0 ? PendingKind.cancelled : this.kind(cell);
+  }
+
+  kind(cell: number): number {
+    return this.#kinds[cell]!;
+  }
+
+  /** The flow's values are these and nothing of what was known before. @returns its cell */
+  put(probe: FlowKeyProbe, kind: number, flow: FlowFields, generation = 0): number {
+    const known = this.find(probe);
+    const cell = known < 0 ? this.#claim(probe) : known;
+    this.#fill(cell, kind, probe, flow);
+    this.#generations[cell] = generation;
+    return cell;
+  }
+
+  /** Takes over the attributes that `flow` carries and keeps the others; most events say all that those before did. */
+  merge(cell: number, probe: FlowKeyProbe, flow: FlowFields): void {
+    const kind = this.#kinds[cell] === PendingKind.touch ? PendingKind.update : this.#kinds[cell]!;
+    const isWhole = (this.#attributes[cell]! & ~flow.attributes) === 0;
+    if (!isWhole) {
+      this.#cells.read(cell, unpacked);
+      mergeFlow(unpacked, flow);
+    }
+    this.#fill(cell, kind, probe, isWhole ? flow : unpacked);
+  }
+
+  /** The flow is valid until the next `read`, `merge` or `writeTo`. */
+  read(cell: number): FlowFields {
+    this.#cells.read(cell, unpacked);
+    return unpacked;
+  }
+
+  /** The cell loses the generation by which the other firewalls know its connection. @returns that, or 0 */
+  takeGeneration(cell: number): number {
+    const generation = this.#generations[cell]!;
+    this.#generations[cell] = 0;
+    return generation;
+  }
+
+  cancel(cell: number): void {
+    this.#setKind(cell, PendingKind.cancelled);
+  }
+
+  /** The other firewalls keep a generation until the log has it, so its create stays before the delete. @returns whether the cell has one */
+  endAnnounced(cell: number): boolean {
+    if (this.#generations[cell] === 0) return false;
+    this.#setKind(cell, PendingKind.delete);
+    return true;
+  }
+
+  /** Writes every live flow as operations, in order. @returns the generations of the creates, and then `more` */
+  writeTo(writer: OperationWriter, more: readonly number[] = []): Uint8Array {
+    const generations = new Float64Array(this.#size + more.length);
+    let creates = 0;
+    for (let cell = 0; cell < this.#size; cell += 1) {
+      const [kind, generation] = [this.#kinds[cell]!, this.#generations[cell]!];
+      const isBrief = kind === PendingKind.delete && generation > 0;
+      if (isBrief || kind === PendingKind.replace) this.#cells.read(cell, unpacked);
+      if (kind === PendingKind.replace) writer.delete(unpacked);
+      if (kind !== PendingKind.cancelled) this.#cells.writeTo(cell, writer);
+      if (isBrief || operationOf[kind] === OperationKind.create)
+        generations[creates++] = generation;
+      if (isBrief) writer.delete(unpacked);
+    }
+    generations.set(more, creates);
+    return new Uint8Array(generations.buffer, 0, 8 * (creates + more.length));
+  }
+
+  /** Takes the cells of a window that is written: of a batch that waits for the log only keys and kinds are asked any more. */
+  takeCells(written: PendingFlows): void {
+    [this.#cells, written.#cells] = [written.#cells, this.#cells];
+  }
+
+  clear(): void {
+    this.#size = 0;
+    this.#live = 0;
+    this.#index.fill(0);
+  }
+
+  #fill(cell: number, kind: number, probe: FlowKeyProbe, flow: FlowFields): void {
+    this.#cells.set(cell, operationOf[kind]!, probe, flow);
+    this.#attributes[cell] = kind === PendingKind.touch ? FlowAttribute.timeout : flow.attributes;
+    this.#setKind(cell, kind);
+  }
+
+  #setKind(cell: number, kind: number): void {
+    if (this.#kinds[cell] === PendingKind.cancelled) this.#live += 1;
+    if (kind === PendingKind.cancelled) this.#live -= 1;
+    this.#kinds[cell] = kind;
+  }
+
+  #claim(probe: FlowKeyProbe): number {
+    if (this.#size === this.#kinds.length) this.#grow();
+    const cell = this.#size;
+    this.#size += 1;
+    this.#kinds[cell] = PendingKind.cancelled;
+    probe.store(this.#keys, cell * PROBE_WORDS_MAX);
+    this.#place(cell);
+    return cell;
+  }
+
+  #place(cell: number): void {
+    const mask = this.#index.length - 1;
+    // A stored probe begins with its hash.
+    let place = this.#keys[cell * PROBE_WORDS_MAX]! & mask;
+    while (this.#index[place] !== 0) place = (place + 1) & mask;
+    this.#index[place] = cell + 1;
+  }
+
+  #grow(): void {
+    const capacity = this.#kinds.length * 2;
+    this.#kinds = grown(this.#kinds, new Uint8Array(capacity));
+    this.#attributes = grown(this.#attributes, new Uint16Array(capacity));
+    this.#generations = grown(this.#generations, new Float64Array(capacity));
+    this.#keys = grown(this.#keys, new Uint32Array(capacity * PROBE_WORDS_MAX));
+    this.#index = new Uint32Array(capacity * 2);
+    for (let cell = 0; cell < this.#size; cell += 1) this.#place(cell);
+  }
+}
+
+function grown<T extends Uint8Array | Uint16Array | Uint32Array | Float64Array>(from: T, to: T): T {
+  to.set(from);
+  return to;
+}

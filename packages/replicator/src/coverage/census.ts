@@ -1,0 +1,94 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
+import type { Capture } from '../capture/capture.ts';
+import type { Domain } from '../flows/domain.ts';
+import type { FlowView } from '../flows/flow-views.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { FlowClass } from '../views/coverage.ts';
+import { viewFlow } from '../views/flow-view.ts';
+import { isUncounted, type UncountedReason, type UnreplicatedReason } from '../views/reasons.ts';
+
+/** The open, forwarded flows of one traffic group in its active node's kernel. */
+export interface FlowCounts {
+  readonly replicated: number;
+  readonly unreplicated: Readonly<Partial<Record<UnreplicatedReason, number>>>;
+  /** The largest first. */
+  readonly classes: readonly FlowClass[];
+}
+
+/** The classes that a heartbeat and the status name. */
+const classesMax = 8;
+
+const { seenReply } = ConntrackStatus;
+
+export interface CensusDependencies {
+  readonly node: string;
+  readonly domain: Domain;
+  readonly capture: Pick<Capture, 'admission' | 'isFull' | 'isDue'>;
+  /** Whose flow it is. Of several groups that are active on a node, one also counts the flows of no group. */
+  readonly groupOf: (flow: FlowFields) => 'own' | 'none' | 'other';
+}
+
+/** Why an entry of the active node's kernel is not covered; null if it is. */
+export function uncoveredReason(
+  entry: FlowFields,
+  isInTable: boolean,
+  dependencies: CensusDependencies,
+): UnreplicatedReason | UncountedReason | null {
+  const reason = isInTable ? null : reasonAgainst(entry, dependencies);
+  return reason ?? (dependencies.domain.hasNatToPartialVip(entry) ? 'vip-missing' : null);
+}
+
+/** Why the active node does not replicate an entry of its kernel that the table lacks; null if it is on its way into the table. */
+function reasonAgainst(
+  entry: FlowFields,
+  { domain, capture, groupOf }: CensusDependencies,
+): UnreplicatedReason | UncountedReason | null {
+  const filtered = domain.reasonAgainst(entry);
+  if (filtered !== null) return filtered;
+  if (groupOf(entry) === 'none') return 'no-group';
+  if (capture.admission.rules.of(entry).mode === 'none') return 'mode-none';
+  if (!capture.admission.isAdmitted(entry)) {
+    return entry.status & seenReply ? 'not-admitted' : 'unreplied';
+  }
+  if (!capture.isDue(entry)) return 'mode-delayed';
+  return capture.isFull ? 'table-full' : null;
+}
+
+/** Counts the entries of one dump. Unreplied flows count only if they are replicated, so a scan or a flood does not change the share. */
+export class Census {
+  readonly #dependencies: CensusDependencies;
+  #replicated = 0;
+  /** By reason, then by protocol. */
+  readonly #classes = new Map<UnreplicatedReason, { flows: number; example: FlowView }[]>();
+
+  constructor(dependencies: CensusDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  count(entry: FlowFields, isInTable: boolean): void {
+    const { domain, groupOf, node } = this.#dependencies;
+    if (!isInTable && ((entry.status & seenReply) === 0 || groupOf(entry) === 'other')) return;
+    if (isClosedTcp(entry) || !domain.isForwarded(entry)) return;
+    const reason = uncoveredReason(entry, isInTable, this.#dependencies);
+    if (reason === null) this.#replicated += 1;
+    if (reason === null || isUncounted(reason)) return;
+    const byProtocol = this.#classes.get(reason) ?? [];
+    this.#classes.set(reason, byProtocol);
+    byProtocol[entry.protocol] ??= { flows: 0, example: viewFlow(entry, node) };
+    byProtocol[entry.protocol]!.flows += 1;
+  }
+
+  counts(): FlowCounts {
+    const all = [...this.#classes].flatMap(([reason, byProtocol]) =>
+      byProtocol.flatMap((flowClass) => ({ reason, ...flowClass })),
+    );
+    const unreplicated: Partial<Record<UnreplicatedReason, number>> = {};
+    for (const { reason, flows } of all) unreplicated[reason] = (unreplicated[reason] ?? 0) + flows;
+    return { replicated: this.#replicated, unreplicated, classes: largest(all) };
+  }
+}
+
+export function largest(classes: readonly FlowClass[]): readonly FlowClass[] {
+  return classes.toSorted((left, right) => right.flows - left.flows).slice(0, classesMax);
+}

@@ -1,0 +1,152 @@
+import { TcpState } from '@raftwall/netlink/constants';
+import { PathContext, type PathPorts } from './context.ts';
+import { FlowBatch } from './flow-batch.ts';
+import {
+  type GroupSettings,
+  PathEvent,
+  type PathRequest,
+  type PathResult,
+  type PathSettings,
+  type ToPath,
+} from './messages/channel.ts';
+import { flowsOf } from './messages/record-list.ts';
+import { Rounds } from './rounds.ts';
+import { defaultSetup, type PathSetup } from './setup.ts';
+
+export type { FromPath, PathChannel } from './messages/channel.ts';
+export { RecordReader, RecordWriter } from './messages/record-list.ts';
+export { Reason } from './planner/plan-facts.ts';
+export type { PathPorts, ToPath };
+
+/** The traffic is about to move, and its last events must be in the log first. */
+const hurryMs = 5_000;
+
+/**
+ * The way of a flow from kernel to kernel (docs/internals/data-thread.md). It shares no memory with its node and does no I/O of its own, so
+ * it can run in another thread.
+ */
+export class DataPath {
+  protected readonly setup: PathSetup = defaultSetup;
+  readonly #ports: PathPorts;
+  #rounds: Rounds | null = null;
+
+  constructor(ports: PathPorts) {
+    this.#ports = ports;
+  }
+
+  onPeerMessage(_from: string, bytes: Uint8Array): void {
+    this.#rounds?.onPeerMessage(bytes);
+  }
+
+  /** The first message must be `start`. */
+  onMessage(message: ToPath): void {
+    if (message.kind === 'start')
+      this.#rounds = new Rounds(
+        new PathContext(message.options, this.#ports, this.setup),
+        new FlowBatch(this.#ports.kernel),
+      );
+    const rounds = this.#rounds!;
+    const { domains, feed } = rounds.context;
+    switch (message.kind) {
+      case 'commit':
+        rounds.add(() => rounds.commits.apply(message));
+        break;
+      case 'restored':
+        rounds.add(() => rounds.commits.restart(message.index));
+        break;
+      case 'revoked':
+        rounds.context.changeRevoked(message.changes);
+        break;
+      case 'watch':
+        rounds.add(() => watch(rounds.context, message.isOn));
+        break;
+      case 'peer':
+        rounds.onPeerMessage(message.bytes);
+        break;
+      case 'undelivered':
+        rounds.add(() => rounds.peers.onAnswer(message.id, message.to, null));
+        break;
+      case 'settings':
+        follow(rounds, message.settings);
+        break;
+      case 'addresses':
+        domains[message.group]!.setAddressRoles(message.roles);
+        break;
+      case 'options':
+        rounds.context.reconfigure(message.options);
+        break;
+      case 'hurry':
+        this.#ports.kernel.hurry();
+        feed.promptUntilMs = this.#ports.clock.nowMs() + hurryMs;
+        rounds.sweep();
+        break;
+      case 'receipt':
+        if (feed.onReceipt()) rounds.onOverrun(0);
+        break;
+      case 'stop':
+        rounds.stop();
+        break;
+      default: {
+        const done = (result: PathResult | Error): void =>
+          feed.post({ kind: 'done', id: message.id, result });
+        const run = (): Promise<void> => serve(rounds, message).then(done, done);
+        if (message.kind === 'start') void run();
+        else rounds.add(run);
+      }
+    }
+  }
+}
+
+async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> {
+  if (request.kind === 'write') return await rounds.write(request.records, request.outageSeconds);
+  if (request.kind === 'expect') return await rounds.expect(request.records);
+  if (request.kind === 'lookup') return await rounds.lookUp(request.records, request.by);
+  if (request.kind === 'open') await rounds.local.openDelayed(flowsOf(request.records));
+  if (request.kind === 'start') {
+    rounds.commits.restart(request.index);
+    await rounds.start();
+  }
+  return null;
+}
+
+function watch(context: PathContext, isOn: boolean): void {
+  const { records, feed } = context;
+  feed.isWatched = isOn;
+  if (!isOn) return;
+  records.forEach((record) => {
+    if (!record.isCovered && record.entry === 'present')
+      feed.add(PathEvent.ahead, records.read(record));
+  });
+  feed.expedite();
+}
+
+/** The active node learns of a move from VRRP or from the next activation, whichever comes first. */
+function hasTrafficLeft(was: GroupSettings, is: GroupSettings): boolean {
+  return was.mode === 'active' && (is.mode !== 'active' || (was.isMaster && !is.isMaster));
+}
+
+function follow(rounds: Rounds, settings: PathSettings): void {
+  const { context, peers } = rounds;
+  const before = context.settings;
+  context.setSettings(settings);
+  rounds.add(() => {
+    // An empty message sets their clocks, and its answer sets this one. They may not have noticed a restart.
+    const connected = settings.peers.filter((id) => !before.peers.includes(id));
+    peers.sendState(connected, [], () => {});
+    // The VIPs have come, and the active node may not know that yet.
+    if (settings.groups.some((it, at) => it.isMaster && !before.groups[at]!.isMaster))
+      rounds.peerRecords.alarm.set(context.nowMs);
+    for (const [group, is] of settings.groups.entries())
+      if (hasTrafficLeft(before.groups[group]!, is)) rounds.reports.handOver(group);
+    context.records.forEach((record) => {
+      const [was, is] = [before.groups[record.group]!, settings.groups[record.group]!];
+      if (record.isCovered) return;
+      if (was.mode !== is.mode || was.active !== is.active) record.dueMs = 0;
+      // Without a quorum no promotion extends the copy of a handshake whose end was lost with the former MASTER.
+      const isHalfOpen = record.entry === 'present' && record.phase === TcpState.synReceived;
+      if (isHalfOpen && !record.isLocal && was.mode !== is.mode && is.mode === 'addOnly')
+        context.records.unwritten.add(record);
+    });
+  });
+  rounds.sweep();
+}

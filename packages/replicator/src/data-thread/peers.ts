@@ -1,0 +1,105 @@
+import type { PathContext } from './context.ts';
+import {
+  encodePathMessage,
+  MessageFlag,
+  MessageKind,
+  type PathMessage,
+} from './messages/peer-message.ts';
+import { RecordWriter } from './messages/record-list.ts';
+import type { Pending } from './records/pending-records.ts';
+
+/** `answer` is null if the request could not be sent. */
+export type OnAnswer = (from: string, answer: PathMessage | null) => void;
+
+type Body = RecordWriter | Uint8Array;
+
+/** Beyond it the oldest request gets no answers. */
+const requestsMax = 4_096;
+
+/** Sends messages to the firewalls, this one included, and matches their answers. */
+export class Peers {
+  readonly #context: PathContext;
+  readonly #toSelf: (bytes: Uint8Array) => void;
+  readonly #writer = new RecordWriter();
+  readonly #linked = new Set<string>();
+  readonly #requests = new Map<number, { left: number; readonly onAnswer: OnAnswer }>();
+  readonly #answeredAtMs = new Map<string, number>();
+  /** An answer to an earlier run of this daemon must not match. */
+  #lastId: number;
+
+  constructor(context: PathContext, toSelf: (bytes: Uint8Array) => void) {
+    this.#context = context;
+    this.#toSelf = toSelf;
+    this.#lastId = Math.floor(context.setup.random() * 2 ** 30);
+  }
+
+  /** @param records at most `recordsMax` */
+  sendState(to: readonly string[], records: readonly Pending[], onAnswer?: OnAnswer): void {
+    for (const it of records) this.#context.records.writeTo(this.#writer, it);
+    this.request(to, MessageKind.state, 0, this.#writer, onAnswer);
+  }
+
+  /** Has an active node commit the records so far at once. */
+  urge(active: string): void {
+    this.request([active], MessageKind.state, MessageFlag.urgent, this.#writer);
+  }
+
+  request(
+    to: readonly string[],
+    kind: number,
+    flags: number,
+    body: Body,
+    onAnswer?: OnAnswer,
+  ): void {
+    const id = onAnswer && to.length > 0 ? this.#await(to.length, onAnswer) : 0;
+    const bytes = this.#encode(kind, flags, id, body);
+    for (const peer of to) this.#send(peer, bytes, id);
+  }
+
+  answer({ from, id }: PathMessage, body: Body): void {
+    const flags = this.#context.settings.isInSync ? MessageFlag.inSync : 0;
+    this.#send(from, this.#encode(MessageKind.answer, flags, id, body), 0);
+  }
+
+  /** When the firewall last answered a request. */
+  answeredAtMs(id: string): number {
+    return this.#answeredAtMs.get(id) ?? Number.NEGATIVE_INFINITY;
+  }
+
+  onAnswer(id: number, from: string, answer: PathMessage | null): void {
+    const request = this.#requests.get(id);
+    if (request === undefined) return;
+    if (answer !== null) this.#answeredAtMs.set(from, this.#context.nowMs);
+    request.left -= 1;
+    if (request.left === 0) this.#requests.delete(id);
+    request.onAnswer(from, answer);
+  }
+
+  #await(left: number, onAnswer: OnAnswer): number {
+    this.#lastId = (this.#lastId % 2 ** 30) + 1;
+    this.#requests.set(this.#lastId, { left, onAnswer });
+    if (this.#requests.size > requestsMax)
+      this.#requests.delete(this.#requests.keys().next().value!);
+    return this.#lastId;
+  }
+
+  #encode(kind: number, flags: number, id: number, body: Body): Uint8Array {
+    const { options, generations, index } = this.#context;
+    return encodePathMessage(
+      { kind, flags, id, from: options.node, clock: generations.now, index },
+      body,
+    );
+  }
+
+  #send(to: string, bytes: Uint8Array, id: number): void {
+    const { options, ports, feed } = this.#context;
+    if (to === options.node) this.#toSelf(bytes);
+    else if (!ports.sendToPeer?.(to, bytes)) {
+      this.#linked.delete(to);
+      feed.post({ kind: 'send', to, bytes, id });
+    } else if (!this.#linked.has(to)) {
+      this.#linked.add(to);
+      feed.post({ kind: 'linked', to });
+    }
+  }
+}

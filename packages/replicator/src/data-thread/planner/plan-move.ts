@@ -1,0 +1,32 @@
+import { Protocol } from '@raftwall/netlink/constants';
+import { sameReply } from '../../flows/flow-place.ts';
+import { isClosingTcp } from '../../flows/flow-progress.ts';
+import { checksWindows, hasUnacknowledgedData } from '../../flows/tcp-tracking.ts';
+import { graceSeconds, isEstablishedTcp } from '../../kernel/entry-timeouts.ts';
+import { type Decision, lookUp, nothing, take } from './decision.ts';
+import { type Found, Reason, type Role, type Wanted } from './plan-facts.ts';
+
+const liberal: Decision = { ...nothing, setsLiberal: true };
+
+/** A flow's packets change their firewall. Its state stays, and only its timeout or its window check has to follow. */
+export function planMove(
+  { reason, flow, record }: Wanted,
+  found: Found | null,
+  role: Role,
+): Decision {
+  const { hold, mode } = role;
+  if (reason === Reason.movedAway && flow.protocol !== Protocol.tcp) return nothing;
+  // After lost events, only its window check shows that an entry is of the tuple's next connection. So that has to stay.
+  if (reason === Reason.movedAway && (role.events === 'complete' || !role.forwards)) return liberal;
+  if (found === null) return lookUp;
+  const entry = found.same;
+  if (entry === null || !sameReply(entry, flow) || record?.isLogged === false) return nothing;
+  if (reason === Reason.movedAway) return isClosingTcp(flow) ? nothing : liberal;
+  if (mode === 'standby' || hold.isFixed(entry)) return nothing;
+  if (reason === Reason.expiring) return take('renew', entry.timeoutSeconds + graceSeconds);
+  // Packets may have ended the handshake, or begun the close, since the row was read.
+  const isAhead = isEstablishedTcp(entry) || (isClosingTcp(entry) && !hold.isExtended(entry));
+  // A kernel that has missed the acknowledgement would keep shortening the timeout. Setting `be_liberal` clears its note of that.
+  const setsLiberal = hasUnacknowledgedData(entry) && !checksWindows(entry);
+  return { ...take('renew', hold.rearmedSeconds(isAhead ? entry : flow)), setsLiberal };
+}

@@ -1,0 +1,215 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { Protocol, TcpState } from '@raftwall/netlink/constants';
+import { flowDifference } from '../../flows/flow-difference.ts';
+import { sameReply } from '../../flows/flow-place.ts';
+import { isClosingTcp, stageOf } from '../../flows/flow-progress.ts';
+import { isStray } from '../../flows/stray-entry.ts';
+import {
+  checksWindows,
+  hasTrackedPackets,
+  hasUnacknowledgedData,
+  isClosedTcp,
+  isOpenTcp,
+  isReplied,
+} from '../../flows/tcp-tracking.ts';
+import { expiringSeconds, graceSeconds, movedSecondsMin } from '../../kernel/entry-timeouts.ts';
+import { isInjectable } from '../../kernel/refused-attributes.ts';
+import { Verdict } from '../messages/peer-message.ts';
+import { type Decision, lookUp, nothing, refuse, report, take } from './decision.ts';
+import { type Found, type Known, Reason, type Role, RowNote, type Wanted } from './plan-facts.ts';
+import { isNextHandshake } from './plan-record.ts';
+
+/**
+ * The kernel should have the row. While events are complete, each connection that packets have made here is a pending record or a new
+ * entry. Any other entry is older than the row, and yields to it.
+ */
+export function planRow(row: Wanted, found: Found | null, role: Role): Decision {
+  const { flow, reason } = row;
+  const { mode, events } = role;
+  // While events are being lost, the record's entry may have gone without one.
+  const mayBeGone = events === 'losing' && row.record?.entry === 'present' && !found?.same;
+  if (isRecordNewer(row, role) && !mayBeGone)
+    return isContested(row, role) ? refuse(Verdict.later) : nothing;
+  if (!isInjectable(flow))
+    return refuse(isClosingTcp(flow) ? Verdict.obsolete : Verdict.incomplete);
+  // A close must not hit the handshake of the tuple's next connection.
+  if (isClosingTcp(flow) && row.isRecent) return nothing;
+  if (found === null) {
+    // A create harms no entry. If it fails, the look-up follows.
+    if (reason === Reason.missing) return write('create', flow, role);
+    const isKnown = events === 'complete' && !row.isNew && row.record === undefined;
+    return reason === Reason.changed && mode === 'standby' && isKnown
+      ? write('update', flow, role)
+      : lookUp;
+  }
+  // A MASTER had the entry, so it has just ended here.
+  if (mode === 'addOnly' && reason === Reason.changed && isClosingTcp(flow) && found.same === null)
+    return refuse(Verdict.obsolete);
+  return (
+    (found.same && keepSameKey(row, found.same, role)) ??
+    (found.other && keepOther(row, found.other, found.otherKey, role)) ??
+    write('create', flow, role)
+  );
+}
+
+function write(action: 'create' | 'update', row: FlowFields, { mode, hold }: Role): Decision {
+  return take(action, mode === 'active' ? hold.rearmedSeconds(row) : hold.timeoutSeconds(row));
+}
+
+/** Commits reach the pending records before their rows do. So a record has all of its row, or is of a later connection. */
+function isRecordNewer(row: Wanted, { mode }: Role): boolean {
+  const { record, flow } = row;
+  if (record === undefined || mode === 'active') return false;
+  const isOpen = record.phase <= TcpState.established;
+  if (record.entry === 'missing') return !isOpen && !record.isCovered;
+  // An expiry is no close. And a standby follows the log, whatever its kernel saw while it forwarded.
+  if (record.entry === 'deleted')
+    return record.phase !== TcpState.none && !(isOpen && mode === 'standby');
+  // A stray entry may have been taken for a one-way flow.
+  return record.phase !== TcpState.none || record.isLogged || !isStray(row.recordFlow, flow);
+}
+
+/** The record has other NAT than the open row, and the active node has yet to decide between them. */
+function isContested(row: Wanted, { mode, epoch }: Role): boolean {
+  if (mode !== 'standby' || row.record!.isLogged || row.record!.reportedIn === epoch) return false;
+  return !isClosingTcp(row.flow) && !sameReply(row.recordFlow, row.flow);
+}
+
+/**
+ * Whether packets have opened another connection under the row's key while events were lost. Copies are liberal, so an entry that checks
+ * windows is this kernel's own. But a former MASTER's may be the row's connection, which has gone on elsewhere.
+ */
+export function isUnseenConnection(row: Wanted, entry: FlowFields, role: Role): boolean {
+  // The record of an open connection is of this entry, which the active node has refused.
+  if (row.record && row.record.phase <= TcpState.established) return false;
+  // A rule may have switched a flow's events off. Only a dump finds it then.
+  const isKnown = role.events === 'complete' && !(role.forwards && row.reason === Reason.dumped);
+  // While this kernel alone had a stream, its packets may have made a stray entry elsewhere, and the log took that for a one-way flow.
+  const isOwn = isOpenTcp(entry)
+    ? checksWindows(entry)
+    : isStray(row.flow, entry) && role.hold.isRenewed(entry);
+  if (isKnown || !isOwn || !isReplied(entry)) return false;
+  return role.forwards || !role.wasMaster || !sameReply(row.flow, entry);
+}
+
+/** @returns null if the entry with the row's key yields to it */
+function keepSameKey(row: Wanted, entry: FlowFields, role: Role): Decision | null {
+  const { flow } = row;
+  const { mode, forwards, hold } = role;
+  const hasSameNat = sameReply(flow, entry);
+  if (mode === 'active') return hasSameNat ? nothing : refuse(Verdict.originalInUse);
+  if (isClosingTcp(flow) && forwards && isNextHandshake(entry)) return nothing;
+  if ((!hasSameNat || isClosingTcp(flow)) && isUnseenConnection(row, entry, role))
+    return keepIfLater(row, entry, role);
+  if (mode === 'addOnly') {
+    if (hold.isEarlierUse(entry, flow)) return null;
+    if (hasSameNat) return hasMissedClose(row, entry, role) ? write('update', flow, role) : nothing;
+    return masterKeeps(row, entry, row, role) ? refuse(Verdict.originalInUse) : null;
+  }
+  if (!hasSameNat) return row.isRecent ? refuse(Verdict.later) : null;
+  if (hasClosedOnOwner(row, entry, role)) return report;
+  // An update could not reset the windows and flags of an earlier connection.
+  if (isClosingTcp(entry) && !isClosingTcp(flow)) return null;
+  return (forwards ? reportPackets(row, entry, role) : null) ?? follow(flow, entry, role);
+}
+
+/**
+ * Whether the log has missed a close on this steering owner, as after an overload. The row's connection began in this kernel, and its
+ * packets still come here. So the closed entry is not that of an earlier connection.
+ */
+function hasClosedOnOwner(row: Wanted, entry: FlowFields, { isSteered }: Role): boolean {
+  const isOwner = isSteered && (row.notes & RowNote.ownedElsewhere) === 0;
+  return isOwner && row.isOwn && isClosedTcp(entry) && !isClosingTcp(row.flow);
+}
+
+/** Whether a MASTER's entry is the open copy of a connection that closed before the VIPs came. No packet would ever close it. */
+function hasMissedClose(row: Wanted, entry: FlowFields, { events }: Role): boolean {
+  const isCopy = events === 'complete' && !row.isNew && !checksWindows(entry);
+  return isCopy && isClosingTcp(row.flow) && !isClosingTcp(entry);
+}
+
+/** Two connections have one key, and the entry's has no generation. It wins if it has had a packet since the row's began. */
+function keepIfLater(
+  { flow, notes, ageMs, isOwn }: Wanted,
+  entry: FlowFields,
+  role: Role,
+): Decision | null {
+  const { hold, forwards, mode, uptimeMs } = role;
+  const isRival = !isClosingTcp(flow) && isReplied(flow);
+  const hasTrafficLeft =
+    notes & RowNote.ownedElsewhere || (mode === 'standby' && !forwards && role.wasMaster);
+  if (isRival && hasTrafficLeft && !isOwn) return null;
+  // A timeout has whole seconds. Traffic leaves a firewall without a daemon, so within the same second another one's connection is later.
+  const idleMs = hold.idleMs(entry, isRival && !isOwn && hold.idleMs(entry, true) > uptimeMs);
+  return idleMs > ageMs ? null : { ...nothing, reports: 'next', seconds: idleMs / 1_000 };
+}
+
+/** Another flow's entry has one of the row's tuples, usually its NAT port. @returns null if it yields */
+function keepOther(row: Wanted, entry: FlowFields, known: Known, role: Role): Decision | null {
+  const { flow, notes } = row;
+  const { record } = known;
+  if (role.mode === 'addOnly' && isStray(entry, flow)) return null;
+  if (role.mode === 'active' || notes & RowNote.newerRival) return refuse(Verdict.replyInUse);
+  const isAhead =
+    record?.entry === 'present' && !record.isCovered && record.phase < TcpState.lastAck;
+  // The closed connection has expired here, and packets have taken its port.
+  if (isClosedTcp(flow) && !isClosedTcp(entry) && (role.forwards || isAhead))
+    return refuse(Verdict.obsolete);
+  if (isAhead || known.isRecent) return refuse(Verdict.later);
+  return role.mode === 'addOnly' && masterKeeps(row, entry, known, role)
+    ? refuse(Verdict.replyInUse)
+    : null;
+}
+
+/** A MASTER deletes no entry for a deleted row, so it has many that are over. It keeps one against a row only if its packets may need it. */
+function masterKeeps(
+  row: Wanted,
+  entry: FlowFields,
+  known: Known,
+  { hold, events }: Role,
+): boolean {
+  if (isClosedTcp(row.flow) || (isReplied(entry) && !isReplied(row.flow))) return true;
+  if (isClosedTcp(entry)) return false;
+  if (row.notes & RowNote.olderRival) return true;
+  if ((hold.isUnused(entry) || isOpenTcp(entry)) && !checksWindows(entry)) return false;
+  if (known.isNew) return known.isRecent || isReplied(entry);
+  return events !== 'complete' && hold.idleMs(entry) <= row.ageMs;
+}
+
+/** Packets pass this standby, and most cause no event. @returns null if the entry of the row's connection shows none that the log needs */
+function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role): Decision | null {
+  const { hold } = role;
+  const lead = stageOf(entry) - stageOf(flow);
+  if (lead > 0 && isOpenTcp(entry)) return report;
+  if (lead > 0 && isClosingTcp(flow) && !hold.isExtended(entry)) return nothing;
+  if (lead !== 0 || reason !== Reason.dumped) return null;
+  if (!isOpenTcp(entry)) {
+    // The row may have a grace that a packet has since taken from the active node's entry.
+    const leftSeconds = entry.timeoutSeconds + (isClosedTcp(entry) ? 0 : graceSeconds);
+    const isNews =
+      entry.protocol !== Protocol.tcp || leftSeconds > flow.timeoutSeconds + movedSecondsMin;
+    // A repeated FIN takes a half-closed connection to TIME_WAIT, where its data still passes.
+    const isInUse = stageOf(entry) === TcpState.timeWait && !hold.isExtended(entry);
+    return isNews && (isInUse || hold.isRenewed(entry)) ? report : null;
+  }
+  if (!hasTrackedPackets(entry)) return null;
+  // Its packets renew it here alone. Five days later the active node would let it expire.
+  if (entry.timeoutSeconds >= expiringSeconds)
+    return 2 * flow.timeoutSeconds < hold.rearmedSeconds(flow) ? report : null;
+  if (hasUnacknowledgedData(entry)) return { ...report, setsLiberal: true };
+  // A new entry has tracked no packets, so a dead connection is not renewed for ever.
+  return { ...write('create', flow, role), reports: 'same' };
+}
+
+/** A standby has the entry of the row's connection. @returns null if it has to be created again */
+function follow(row: FlowFields, entry: FlowFields, role: Role): Decision | null {
+  const { forwards, hold } = role;
+  // Its windows and its count of retransmissions are stale, and no update resets them (docs/internals/windows.md).
+  if (!forwards && hasTrackedPackets(entry)) return null;
+  const isInUse =
+    forwards && (isClosedTcp(entry) || (isOpenTcp(entry) && hasTrackedPackets(entry)));
+  const isDue = !isInUse && hold.isDue(row, entry);
+  if (isDue && hold.isFixed(entry)) return null;
+  if (isDue || flowDifference('table', row, entry) !== 0) return write('update', row, role);
+  return checksWindows(entry) && !isClosedTcp(entry) ? { ...nothing, setsLiberal: true } : nothing;
+}

@@ -1,0 +1,95 @@
+import { FlowAttribute, type FlowFields, type FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
+import { flowDifference } from '../../flows/flow-difference.ts';
+import { sameReply } from '../../flows/flow-place.ts';
+import { addProgress, isClosingTcp, stageOf } from '../../flows/flow-progress.ts';
+import { mergeFlow } from '../../flows/merge-flow.ts';
+import { isReplied } from '../../flows/tcp-tracking.ts';
+
+/** One node's knowledge of one connection. */
+export interface Version {
+  readonly flow: FlowFields;
+  /** Names the connection among those of its tuple. 0: the one that the log has. */
+  generation: number;
+  /** Of the attributes that have no order of their own, such as the mark. */
+  revision: number;
+}
+
+/** `rival`: two flows want the tuple with different NAT, and the active node decides. */
+export type Merged = 'older' | 'rival' | 'unchanged' | 'advanced' | 'replaced';
+
+const { reply, status, timeout, tcp } = FlowAttribute;
+const revised = ~(reply | status | timeout | tcp);
+export const trafficStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
+
+/** Adds `incoming` to `known`. Apart from rivals, neither order nor repetition changes the result. */
+export function merge(known: Version & { flow: FlowRecord }, incoming: Version): Merged {
+  if (incoming.generation < known.generation) return 'older';
+  if (isRival(known, incoming)) return 'rival';
+  if (incoming.generation === known.generation) {
+    return advance(known, incoming) ? 'advanced' : 'unchanged';
+  }
+  known.flow.copyFrom(incoming.flow);
+  known.generation = incoming.generation;
+  known.revision = incoming.revision;
+  return 'replaced';
+}
+
+/** Whether `flow` has all that `seen` shows of the same connection, apart from the timeout. */
+export function covers(flow: FlowFields, seen: FlowFields): boolean {
+  return hasStatusOf(flow, seen) && phaseOf(flow) >= phaseOf(seen) && !isRevised(flow, seen);
+}
+
+export function hasStatusOf(flow: FlowFields, seen: FlowFields): boolean {
+  return (seen.status & ~flow.status & trafficStatus) === 0;
+}
+
+/** Whether `change` has another value of an attribute that has a revision. An event lacks those that it does not change. */
+export function isRevised(flow: FlowFields, change: FlowFields): boolean {
+  const attributes = change.attributes & revised;
+  return attributes !== 0 && (flowDifference('kernel', flow, change) & attributes) !== 0;
+}
+
+/** How far a TCP connection has come. From LAST_ACK on it is closed. */
+export function phaseOf(flow: FlowFields): number {
+  return Math.min(stageOf(flow), TcpState.lastAck);
+}
+
+/** Whether a newer flow takes the tuple from one with other NAT. A server answers a SYN only if the client has given up the old connection. */
+export function supersedes(newer: FlowFields, older: FlowFields): boolean {
+  if (isClosingTcp(older) || !isReplied(older)) return true;
+  // The client of a single UDP exchange has moved on too. A stream may depend on its NAT port.
+  const wasQuery =
+    newer.protocol === Protocol.udp && (older.status & ConntrackStatus.assured) === 0;
+  return (newer.protocol === Protocol.tcp || wasQuery) && isReplied(newer) && !isClosingTcp(newer);
+}
+
+function isRival(known: Version, { flow, generation }: Version): boolean {
+  if ((flow.attributes & reply) === 0 || sameReply(known.flow, flow)) return false;
+  return generation === known.generation || !supersedes(flow, known.flow);
+}
+
+function advance(known: Version, { flow: seen, revision }: Version): boolean {
+  const { flow } = known;
+  const { attributes } = seen;
+  // Two FINs close a connection without a state of either version showing it.
+  const lead =
+    Math.min(stageOf(seen), TcpState.finWait) - Math.min(stageOf(flow), TcpState.finWait);
+  let hasChanged = (attributes & status) !== 0 && addProgress(flow, seen);
+  if (
+    attributes & timeout &&
+    (lead > 0 || (lead === 0 && seen.timeoutSeconds > flow.timeoutSeconds))
+  ) {
+    flow.timeoutSeconds = seen.timeoutSeconds;
+    flow.attributes |= timeout;
+    hasChanged = true;
+  }
+  const taken = attributes & revised & (revision > known.revision ? ~0 : ~flow.attributes);
+  known.revision = Math.max(known.revision, revision);
+  if (taken === 0) return hasChanged;
+  seen.attributes = taken;
+  hasChanged ||= isRevised(flow, seen);
+  mergeFlow(flow, seen);
+  seen.attributes = attributes;
+  return hasChanged;
+}

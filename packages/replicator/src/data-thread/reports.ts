@@ -1,0 +1,181 @@
+import { TcpState } from '@raftwall/netlink/constants';
+import type { PathContext } from './context.ts';
+import { PathEvent } from './messages/channel.ts';
+import { recordsMax, repeatMs, Verdict } from './messages/peer-message.ts';
+import type { Peers } from './peers.ts';
+import { type Pending, pendingMax } from './records/pending-records.ts';
+
+/** Records in each `repeatMs`, so that a backlog does not overrun the active node. */
+const repeatsMax = 4_000;
+/** The tuple may have a new connection by then, which a late close would end. */
+const closeAgeMsMax = 10_000;
+/** With a quorum and an active node. The log does not take such a flow, as when the table is full. */
+const ageMsMax = 60_000;
+/** By then the active node has the close of a connection that had the tuple before. */
+const conflictMs = 300;
+const refusedMs = 2_000;
+/** A message costs more than twenty records do. */
+const gatherMs = 25;
+
+/** Sends pending records to the other firewalls, repeats them until the active node has them, and removes them when the log does. */
+export class Reports {
+  /** The active node's closes and marks, or a steering owner's closes. The first after a silence leaves at once. */
+  readonly gathered = new Set<Pending>();
+  readonly #context: PathContext;
+  readonly #peers: Peers;
+  #gatheredDueMs = 0;
+
+  constructor(context: PathContext, peers: Peers) {
+    this.#context = context;
+    this.#peers = peers;
+  }
+
+  /** Sends the records that packets have changed. */
+  send(): void {
+    const context = this.#context;
+    const { records, feed } = context;
+    if (context.nowMs >= this.#gatheredDueMs) this.#sendGathered();
+    if (records.unsent.size === 0) return;
+    const due: Pending[] = [];
+    for (const record of records.unsent) {
+      const isOver = record.phase === TcpState.lastAck || record.entry === 'deleted';
+      if (context.logs(record.group)) {
+        if (!isOver) due.push(record);
+      } else if (record.phase > TcpState.established && context.leavesToLog(record.group))
+        this.gathered.add(record);
+      else due.push(record);
+      if (!context.isActive(record.group)) feed.counts.relayed += 1;
+    }
+    records.unsent.clear();
+    this.#sendToAll(due);
+  }
+
+  #sendToAll(due: readonly Pending[]): void {
+    for (let at = 0; at < due.length; at += recordsMax)
+      this.#peers.sendState(this.#context.settings.peers, due.slice(at, at + recordsMax));
+  }
+
+  /** The record is about to be replaced. */
+  sendLast(record: Pending): void {
+    if (this.#context.records.unsent.has(record)) this.send();
+    if (this.gathered.has(record)) this.#sendGathered();
+  }
+
+  /** The traffic has left this active node. The next activation may overtake its last batch, so the closes in that are sent directly. */
+  handOver(group: number): void {
+    this.#context.records.forEach((record) => {
+      if (record.group === group && record.isLocal && record.phase > TcpState.established)
+        this.gathered.add(record);
+    });
+    this.#sendGathered();
+  }
+
+  /** Every `repeatMs` while there are records. */
+  sweep(): void {
+    const { records, feed, nowMs, settings } = this.#context;
+    const due = settings.groups.map((): Pending[] => []);
+    if (!settings.isSteered) this.#sendGathered();
+    feed.hasUnreported = false;
+    records.forEach((record) => {
+      const { mode, epoch } = this.#context.role(record.group);
+      const isExcess = records.size > pendingMax;
+      if (record.isCovered) {
+        if ((isExcess || record.dueMs <= nowMs) && !records.unwritten.has(record))
+          records.remove(record);
+      } else if (isExcess || this.#isOverdue(record)) {
+        if (isExcess && record.isLocal && mode !== 'active') feed.counts.relayDropped += 1;
+        this.drop(record);
+      } else if (isReportable(record)) {
+        feed.hasUnreported ||= record.isLocal && mode !== 'active';
+        if (record.dueMs <= nowMs && record.reportedIn !== epoch) due[record.group]!.push(record);
+      }
+    });
+    for (const [group, list] of due.entries()) this.#repeat(group, list.slice(0, repeatsMax));
+  }
+
+  /** The record will not be committed. @param verdict if its entry is in the way of a committed flow */
+  drop(record: Pending, verdict = 0): void {
+    const { records, feed } = this.#context;
+    if (record.entry !== 'deleted') feed.add(PathEvent.dropped, records.read(record), verdict);
+    records.remove(record);
+  }
+
+  /** The connection has ended, or the log has a later one. The record stays until the row is written, because a resync may have dumped its entry already. */
+  #onObsolete(record: Pending, index: number): void {
+    const { records, feed, nowMs } = this.#context;
+    if (record.entry !== 'present' || record.phase > TcpState.established) this.drop(record);
+    else {
+      // No commit will delete this copy, and a failover would bring the connection back.
+      if (!record.isLocal && index <= this.#context.index)
+        feed.add(PathEvent.ended, records.read(record), record.generation);
+      feed.add(PathEvent.dropped, records.read(record));
+      [record.entry, record.isCovered, record.dueMs] = ['missing', true, nowMs + refusedMs];
+    }
+  }
+
+  /** Only the active node needs the closes of a steering owner. */
+  #sendGathered(): void {
+    if (this.gathered.size === 0) return;
+    const { settings, nowMs } = this.#context;
+    const due = [...this.gathered].filter((it) => !it.isRemoved && !it.isCovered);
+    this.gathered.clear();
+    this.#gatheredDueMs = nowMs + (settings.isSteered ? gatherMs : repeatMs);
+    for (const group of settings.groups.keys()) {
+      const own = due.filter((it) => it.group === group);
+      if (settings.isSteered) this.#repeat(group, own);
+      else this.#sendToAll(own.filter(isReportable));
+    }
+  }
+
+  #isOverdue(record: Pending): boolean {
+    const { nowMs, settings } = this.#context;
+    const isOver = record.phase > TcpState.established || record.entry === 'deleted';
+    const limitMs = isOver ? closeAgeMsMax : ageMsMax;
+    // This kernel may be the only one that has the flow. Or the former active node's create may still be committed.
+    const waits = !isOver || (record.isProposed && !record.isLogged);
+    const { mode, active } = this.#context.role(record.group);
+    const isStalled =
+      !settings.hasQuorum || (mode !== 'active' && !settings.peers.includes(active ?? ''));
+    if (waits && isStalled) record.changedAtMs = Math.max(record.changedAtMs, nowMs - limitMs / 2);
+    return nowMs - record.changedAtMs > limitMs;
+  }
+
+  #repeat(group: number, due: readonly Pending[]): void {
+    const { records, settings, nowMs } = this.#context;
+    const { mode, active, epoch } = this.#context.role(group);
+    for (const record of due) {
+      record.dueMs = nowMs + repeatMs;
+      // The writer reports it to the node.
+      if (mode === 'active') records.unwritten.add(record);
+    }
+    if (mode === 'active' || active === null || !settings.peers.includes(active)) return;
+    for (let at = 0; at < due.length; at += recordsMax) {
+      const page = due.slice(at, at + recordsMax);
+      this.#peers.sendState([active], page, (_, answer) => {
+        if (answer === null || this.#context.role(group).epoch !== epoch) return;
+        for (const [position, record] of page.entries()) {
+          const isAsSent = !record.isRemoved && !record.isCovered && record.changedAtMs < nowMs;
+          if (!isAsSent) continue;
+          this.#onVerdict(record, answer.body[position] ?? Verdict.later, epoch, answer.index);
+        }
+      });
+    }
+  }
+
+  /** @param index the last log entry that the active node had merged */
+  #onVerdict(record: Pending, verdict: number, epoch: number, index: number): void {
+    const { nowMs } = this.#context;
+    if (verdict === Verdict.taken) record.reportedIn = epoch;
+    // No row could replace the entry now, and a resync would later report it as the tuple's next connection.
+    else if (this.#context.role(record.group).mode === 'blocked') return;
+    else if (verdict === Verdict.obsolete) this.#onObsolete(record, index);
+    else if (verdict >= Verdict.originalInUse && nowMs - record.changedAtMs >= conflictMs) {
+      this.drop(record, record.entry === 'present' ? verdict * (record.isLocal ? 1 : -1) : 0);
+    }
+  }
+}
+
+/** A flow that has expired here may live on elsewhere, so only its close is reported. */
+function isReportable({ entry, phase }: Pending): boolean {
+  return entry === 'deleted' ? phase > TcpState.established : entry !== 'partial';
+}

@@ -1,0 +1,21 @@
+import { TcpState } from '@raftwall/netlink/constants';
+import { recordsMax } from './messages/peer-message.ts';
+import type { Pending } from './records/pending-records.ts';
+
+/**
+ * If the kernel cannot take all records at once, new ones come before the backlog. In both, TCP comes before other protocols, because
+ * a lost entry ends a TCP connection. Otherwise the records keep their order, so that a close precedes the next use of its NAT port.
+ */
+export function inWriteOrder(unwritten: ReadonlySet<Pending>): Pending[] {
+  if (unwritten.size <= recordsMax) return [...unwritten];
+  const newTcp: Pending[] = [];
+  const newOthers: Pending[] = [];
+  const oldTcp: Pending[] = [];
+  const oldOthers: Pending[] = [];
+  for (const record of unwritten) {
+    const isTcp = record.phase !== TcpState.none;
+    if (record.isBacklog) (isTcp ? oldTcp : oldOthers).push(record);
+    else (isTcp ? newTcp : newOthers).push(record);
+  }
+  return newTcp.concat(newOthers, oldTcp, oldOthers);
+}

@@ -1,0 +1,106 @@
+import { TcpState } from '@raftwall/netlink/constants';
+import { replyProbeOf } from '../flows/flow-place.ts';
+import type { PathContext } from './context.ts';
+import { type PathCounts, PathEvent } from './messages/channel.ts';
+import { Verdict } from './messages/peer-message.ts';
+import { Note } from './new-entries.ts';
+import type { Decision } from './planner/decision.ts';
+import { Reason, type Role } from './planner/plan-facts.ts';
+import { secondsOf } from './planner/plan-record.ts';
+import type { Pending } from './records/pending-records.ts';
+import type { Write } from './write.ts';
+
+/** Notes the result of a record's write, and passes it on to the node. */
+export function finishRecord(context: PathContext, write: Write, role: Role): void {
+  const { hasRaced } = write;
+  const record = write.record!;
+  const verdict =
+    write.verdict < 0 || write.verdict === Verdict.full ? Verdict.later : write.verdict;
+  const { records, feed, newEntries } = context;
+  record.verdict = verdict;
+  if (record.isRemoved || record.entry === 'deleted') return;
+  // The reply to the deleted flow may take another path than the claimed one.
+  if (verdict === Verdict.clashed)
+    context.clashed.add(replyProbeOf(records.read(record)).text(), null);
+  const { mode, epoch } = role;
+  if (verdict !== Verdict.taken && verdict !== Verdict.clashed) {
+    // A close stays, to keep the connection's late commits from the tuple's next handshake.
+    if (mode !== 'active' && record.phase > TcpState.established) record.entry = 'missing';
+    else {
+      if (record.entry === 'present') feed.add(PathEvent.dropped, records.read(record));
+      records.remove(record);
+    }
+    return;
+  }
+  // The kernels need the flow for its handshake, but the log does not take it, or not yet.
+  if (
+    record.source === 'claim' &&
+    !record.isLogged &&
+    !context.admission.isAdmitted(records.read(record))
+  ) {
+    newEntries.set(record.hash, Note.partial, context.nowMs);
+    records.remove(record);
+    return;
+  }
+  if (record.entry === 'missing') {
+    record.entry = 'present';
+    if (!hasRaced) newEntries.delete(record.hash);
+    if (!record.isLogged && mode !== 'active') feed.counts.earlyCopies += 1;
+  }
+  const isDue = mode === 'active' && !record.isCovered && record.reportedIn !== epoch;
+  if (isDue && !isLeftToNextEpoch(context, record)) {
+    const flow = records.read(record, write.flow);
+    flow.timeoutSeconds = secondsOf(write, role);
+    const opens = !record.isLogged && record.openedIn !== epoch;
+    feed.add(PathEvent.written, flow, opens ? record.generation : 0);
+    record.openedIn = record.reportedIn = epoch;
+  } else if (feed.isWatched) {
+    feed.add(PathEvent.ahead, records.read(record));
+    feed.expedite();
+  }
+}
+
+/**
+ * The next MASTER has opened the connection, and logs it in its own epoch. A row from this epoch would look to that firewall like one
+ * that its kernel has yet to get, and would bring the connection back after its end.
+ */
+function isLeftToNextEpoch(context: PathContext, record: Pending): boolean {
+  const { hasLostTraffic, epoch } = context.role(record.group);
+  const isNew = !record.isLogged && record.openedIn !== epoch;
+  return hasLostTraffic === true && isNew && !record.isLocal;
+}
+
+/** Notes what a row's write, or an order, has done to the record of its key and to the counters. */
+export function finishRow(context: PathContext, write: Write, role: Role): void {
+  const { records, generations, feed, nowMs } = context;
+  const { reason, record } = write;
+  const isRow = reason <= Reason.dumped;
+  if (write.verdict !== Verdict.taken || reason === Reason.copy) return;
+  const { action, setsLiberal } = write.command!;
+  if (reason < Reason.delete) count(feed.counts, reason, action);
+  if (setsLiberal) feed.counts.windowsExcused += 1;
+  const isWritten = action === 'create' || action === 'update' || action === 'delete';
+
+  if (record === undefined || record.isRemoved) return;
+  if (action === 'mark' && write.refresh()) {
+    const revision = generations.next(record.revision);
+    records.merge(record, { flow: write.flow, generation: record.generation, revision });
+  } else if (role.mode === 'active') {
+    if (isWritten) record.entry = action === 'delete' ? 'deleted' : 'present';
+  } else if (isRow && action === 'none') {
+    // The record has waited for its row. Only the end of a handshake may still follow.
+    if (record.isCovered && record.phase !== TcpState.synReceived) record.dueMs = nowMs;
+  } else if (isRow || isWritten) {
+    if (record.entry === 'missing' && !record.isCovered) records.unwritten.add(record);
+    else records.remove(record);
+  }
+}
+
+/** A row counts as written also if its early copy has done that. */
+function count(counts: PathCounts, reason: number, action: Decision['action']): void {
+  if (action === 'create' || (action === 'none' && reason === Reason.missing))
+    counts.kernelCreates += 1;
+  else if (action === 'update' || reason === Reason.changed) counts.kernelUpdates += 1;
+  else if (action === 'delete') counts.kernelDeletes += 1;
+  else if (action === 'renew') counts.rearmed += 1;
+}

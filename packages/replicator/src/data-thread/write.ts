@@ -1,0 +1,122 @@
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import type { PathContext } from './context.ts';
+import { noteFactor } from './messages/channel.ts';
+import { Verdict } from './messages/peer-message.ts';
+import type { RecordReader } from './messages/record-list.ts';
+import type { Command } from './planner/plan.ts';
+import { type Found, type Known, Reason, type Wanted } from './planner/plan-facts.ts';
+import type { Pending } from './records/pending-records.ts';
+
+const [probe, recordCell] = [new FlowKeyProbe(), new FlowRecord()];
+
+/** Most plans need few of these facts, so each is read when it is asked for. */
+class KnownKey implements Known {
+  hash = 0;
+  record: Pending | undefined = undefined;
+  protected readonly context: PathContext;
+
+  constructor(context: PathContext) {
+    this.context = context;
+  }
+
+  get recordFlow(): FlowFields {
+    return this.context.records.read(this.record!);
+  }
+
+  get isNew(): boolean {
+    return this.context.newEntries.has(this.hash);
+  }
+
+  get isRecent(): boolean {
+    return this.isNew && this.context.newEntries.isRecent(this.hash, this.context.nowMs);
+  }
+
+  find(flow: FlowFields): void {
+    this.record = this.context.records.find(probe.set(flow));
+    this.hash = probe.hash;
+  }
+}
+
+/** One flow on its way into the kernel, with all that the planner needs to know about it. It is reused. */
+export class Write extends KnownKey implements Wanted, Found {
+  /** All writes share this buffer, so it stays in the CPU's cache. The next `refresh()` overwrites it, and `keep()` copies it. */
+  flow = recordCell;
+  readonly otherKey = new KnownKey(this.context);
+  reason = 0;
+  notes = 0;
+  group = 0;
+  same: FlowRecord | null = null;
+  other: FlowRecord | null = null;
+  hasRaced = false;
+  /** The attributes that the kernel has refused. */
+  refused = 0;
+  /** null: the entry has to be looked up. */
+  command: Command | null = null;
+  /** Of its last message in the batch; -1 without one. */
+  position = -1;
+  verdict = 0;
+  #generation = 0;
+  #page: RecordReader | null = null;
+  #at = 0;
+  readonly #cells: Record<string, FlowRecord> = {};
+
+  get ageMs(): number {
+    return this.#generation > 0 ? this.context.generations.ageMs(this.#generation) : Infinity;
+  }
+
+  get isOwn(): boolean {
+    return this.#generation > 0 && this.context.generations.isOwn(this.#generation);
+  }
+
+  get hasClosedHere(): boolean {
+    const { context, group } = this;
+    if (!context.role(group).isOnlyForwarder) return false;
+    // Another firewall cannot have opened a connection during this one's tenure.
+    const ageMs = this.#generation > 0 ? this.ageMs : context.tenureMs(group);
+    return context.closedTuples.hasClosedSince(this.hash, context.nowMs - ageMs);
+  }
+
+  ofRecord(record: Pending): this {
+    this.record = record;
+    this.hash = record.hash;
+    this.reason = Reason.pending;
+    this.group = record.group;
+    this.#generation = record.generation;
+    return this.reset(null, 0);
+  }
+
+  /** It becomes the write of the row at this position of a page. */
+  reset(page: RecordReader | null, position: number): this {
+    this.#page = page;
+    this.#at = position;
+    this.same = this.other = null;
+    this.hasRaced = false;
+    this.refused = 0;
+    this.verdict = Verdict.later;
+    return this;
+  }
+
+  /** Reads the flow, and the records, which events may have changed. @returns whether there still is something to write */
+  refresh(): boolean {
+    if (this.other !== null) this.otherKey.find(this.other);
+    if (this.#page !== null) {
+      const { flow, tag, value } = this.#page.seek(this.#at);
+      this.flow = flow;
+      this.reason = tag & (noteFactor - 1);
+      this.notes = (tag / noteFactor) | 0;
+      this.#generation = value;
+      // An order is carried out in any role, and its flow may be in no group.
+      this.group = Math.max(0, this.context.selectors.indexOf(flow));
+      this.find(flow);
+    } else if (this.record!.isRemoved || this.record!.entry === 'deleted') return false;
+    else this.flow = this.context.records.read(this.record!, recordCell);
+    return true;
+  }
+
+  /** Copies a flow into a cell of this write. */
+  keep(which: 'flow' | 'same' | 'other', flow: FlowFields): void {
+    this.#cells[which] ??= new FlowRecord();
+    this[which] = this.#cells[which];
+    this[which].copyFrom(flow);
+  }
+}

@@ -1,0 +1,51 @@
+import type { Pending } from './records/pending-records.ts';
+
+/** Most short connections are over by then. It adds to the time until a flow is on disk. */
+const youngMs = 200;
+/** Beyond it the oldest one does not wait any longer. */
+const connectionsMax = 8_192;
+
+/** The active node's new connections that the main thread has not got yet, oldest first. Their records take their events meanwhile. */
+export class YoungConnections {
+  readonly #onRelease: (record: Pending) => void;
+  readonly #ring = new Array<Pending | undefined>(connectionsMax).fill(undefined);
+  readonly #dueMs = new Float64Array(connectionsMax);
+  #first = 0;
+  #count = 0;
+
+  constructor(onRelease: (record: Pending) => void) {
+    this.#onRelease = onRelease;
+  }
+
+  add(record: Pending, nowMs: number): void {
+    if (this.#count === connectionsMax) this.#releaseOldest();
+    const at = (this.#first + this.#count) % connectionsMax;
+    this.#ring[at] = record;
+    this.#dueMs[at] = nowMs + youngMs;
+    this.#count += 1;
+    record.isYoung = true;
+  }
+
+  /** Does nothing for a record that does not wait here. */
+  release(record: Pending): void {
+    if (!record.isYoung) return;
+    record.isYoung = false;
+    this.#onRelease(record);
+  }
+
+  releaseDue(nowMs: number): void {
+    while (this.#count > 0 && this.#dueMs[this.#first]! <= nowMs) this.#releaseOldest();
+  }
+
+  releaseAll(): void {
+    while (this.#count > 0) this.#releaseOldest();
+  }
+
+  #releaseOldest(): void {
+    const record = this.#ring[this.#first]!;
+    this.#ring[this.#first] = undefined;
+    this.#first = (this.#first + 1) % connectionsMax;
+    this.#count -= 1;
+    this.release(record);
+  }
+}

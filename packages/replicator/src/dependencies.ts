@@ -1,0 +1,54 @@
+import type { NodeDependencies } from './log/node-context.ts';
+import type { Network } from './path-checks/network.ts';
+import type {
+  Activity,
+  AddressSource,
+  ArrivalQueue,
+  FailoverManager,
+  Kernel,
+  LocalDisk,
+  ReadinessSink,
+  ReplyQueue,
+  RouteSink,
+} from './ports.ts';
+import type { SteeringKernel } from './steering/port.ts';
+
+/** The connection to VRRP for one traffic group. */
+export interface GroupPorts {
+  readonly activity: Activity;
+  readonly readinessSink: ReadinessSink;
+}
+
+/** What a firewall's node is given. */
+export interface ReplicatorDependencies extends NodeDependencies {
+  readonly kernel: Kernel;
+  /** Only where a flow's mode may be `sync`. */
+  readonly replyQueue?: ReplyQueue | null;
+  /** Only with asymmetric paths. It holds packets before conntrack sees them, and each `key` is the packet's own tuple. */
+  readonly arrivalQueue?: ArrivalQueue | null;
+  /** The same for RSTs that answer a SYN, and for ICMP errors, whose `key` is the inverse of the packet that they quote. */
+  readonly refusalQueue?: ReplyQueue | null;
+  /** The same for bare ACKs that may answer a SYN. */
+  readonly challengeQueue?: ArrivalQueue | null;
+  /** Only beside a routing daemon. */
+  readonly routeSink?: RouteSink | null;
+  /** Only with the section `failover`. */
+  readonly failoverManager?: FailoverManager | null;
+  /** Only with the section `steering`. */
+  readonly steeringKernel?: SteeringKernel | null;
+  /** Why this firewall lacks settings or set elements. Once it is ready, only a lasting cause counts. */
+  readonly sharedStateLack?: (isReady: boolean) => string | null;
+  /** Why a firewall that has joined must not take traffic yet; null if it may. */
+  readonly joinBar?: () => string | null;
+  /** For the failover history. Default: that of the system. */
+  readonly wallClockMs?: () => number;
+  /** Without it, no flows are restored after a boot. */
+  readonly disk?: LocalDisk;
+  /** Called once for each traffic group. Without it, interfaces and routes are not checked. */
+  readonly openNetwork?: () => Network;
+  readonly portsOf: (group: string) => GroupPorts;
+  readonly addresses: AddressSource;
+  readonly errnoName: (errno: number) => string;
+  /** The name of the program that has a netlink port id, if it still runs. */
+  readonly programOf: (portId: number) => string | null;
+}

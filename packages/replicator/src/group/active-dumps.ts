@@ -1,0 +1,56 @@
+import { Census } from '../coverage/census.ts';
+import type { Clock } from '../ports.ts';
+import type { DumpObserver, Truth } from '../resync/scan.ts';
+import type { Input } from '../role/state.ts';
+import type { GroupParts } from './group-parts.ts';
+
+interface Group {
+  readonly gap: number;
+  readonly parts: GroupParts;
+  dispatch(input: Input): void;
+  settle(): Promise<boolean>;
+}
+
+/** What the active node learns from the dumps of its kernel, apart from the flows. */
+export class ActiveDumps {
+  /** The newest `FlowCounts` of this epoch as JSON. */
+  coverage = '';
+  readonly #group: Group;
+  readonly #clock: Clock;
+  readonly #onCounted: () => void;
+  #outdatedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(group: Group, clock: Clock, onCounted: () => void) {
+    this.#group = group;
+    this.#clock = clock;
+    this.#onCounted = onCounted;
+  }
+
+  /** The changes that were captured until now may be outdated, for example by events that were lost. */
+  outdate(): void {
+    this.#outdatedUntilMs = this.#clock.nowMs();
+  }
+
+  /**
+   * Each dump gives new counts for the heartbeat. One that reports to the log also closes the gap under which it began, unless an outdated
+   * change is still on its way: that would overwrite a row after it was compared.
+   */
+  observe(truth: Truth): DumpObserver {
+    const group = this.#group;
+    const census = new Census(group.parts.census);
+    const isCurrent = group.parts.capture.isCommittedUntil(this.#outdatedUntilMs);
+    const gap = truth === 'kernel' && isCurrent ? group.gap : 0;
+    const closeGap = async (): Promise<void> => {
+      while (group.gap === gap) if (await group.settle()) group.dispatch({ kind: 'resynced', gap });
+    };
+    return {
+      onEntry: (entry, isInTable) => census.count(entry, isInTable),
+      onEnd: () => {
+        this.coverage = JSON.stringify(census.counts());
+        this.#onCounted();
+        if (truth === 'kernel') this.outdate();
+        if (gap !== 0) void closeGap();
+      },
+    };
+  }
+}

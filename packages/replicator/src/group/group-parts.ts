@@ -1,0 +1,171 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import type { Questions } from '../calls/questions.ts';
+import { Capture, type CaptureParts } from '../capture/capture.ts';
+import type { Announcer } from '../cluster/announcer.ts';
+import type { RollCall } from '../cluster/roll-call.ts';
+import type { Sleep } from '../cluster/sleep.ts';
+import type { CensusDependencies } from '../coverage/census.ts';
+import type { PathClient } from '../data-thread/client.ts';
+import type { ReplicatorDependencies } from '../dependencies.ts';
+import type { ForeignDeletes } from '../ended/foreign-deletes.ts';
+import { RevokedKeys } from '../ended/revoked-keys.ts';
+import { Tenure, type TenureContext } from '../ended/tenure.ts';
+import { Admission } from '../flows/admission.ts';
+import { Domain } from '../flows/domain.ts';
+import type { GroupSelectors } from '../flows/group-selectors.ts';
+import type { ReplicationRules } from '../flows/replication-rules.ts';
+import { Applier } from '../inject/applier.ts';
+import { CommittedChanges } from '../inject/committed-changes.ts';
+import { Room } from '../kernel/capacity.ts';
+import type { HooksWatch } from '../kernel/hooks-watch.ts';
+import type { NodeContext } from '../log/node-context.ts';
+import type { ReplicatorOptions } from '../options.ts';
+import type { Activity, KernelView } from '../ports.ts';
+import { Forwarders } from '../relay/forwarders.ts';
+import { Forwarding } from '../relay/forwarding.ts';
+import { OwnerChanges } from '../relay/owner-changes.ts';
+import { ExpectationComparison } from '../resync/expectation-comparison.ts';
+import { Promotion } from '../resync/promotion.ts';
+import { ReconcileSchedule } from '../resync/reconcile-schedule.ts';
+import { Reconciler } from '../resync/reconciler.ts';
+import type { DumpObserver, Truth } from '../resync/scan.ts';
+import { activeOf, type Input, type RestorePhase } from '../role/state.ts';
+import type { Steering } from '../steering/steering.ts';
+import type { UnprotectedFlows } from '../sync-mode/unprotected-flows.ts';
+import type { Turns } from '../tasks.ts';
+import { CarriedFlows } from '../traffic/carried-flows.ts';
+import { KernelEvents } from './kernel-events.ts';
+
+/** What the traffic groups of a firewall share. */
+export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencies, 'kernel'> {
+  readonly kernel: KernelView;
+  readonly path: PathClient;
+  /** Sends the data path its settings, if they have changed. */
+  readonly publish: () => void;
+  readonly needsLog: () => boolean;
+  readonly commitsRarely: () => boolean;
+  /** Whether packets have changed a flow here that another node has yet to commit. */
+  readonly hasUnreported: () => boolean;
+  readonly selectors: GroupSelectors;
+  readonly steering: () => Steering | null;
+  readonly allVips: () => readonly string[];
+  /** This firewall's addresses that it has had only as MASTER. */
+  readonly floating: () => readonly string[];
+  readonly restorePhase: () => RestorePhase;
+  /** Resyncs run one at a time, because they mark the same rows. */
+  readonly rounds: Turns;
+  readonly questions: Questions;
+  readonly announcer: Announcer;
+  readonly rollCall: RollCall;
+  readonly hooksWatch: HooksWatch;
+  readonly sleep: Sleep;
+  readonly foreignDeletes: ForeignDeletes;
+  readonly rules: ReplicationRules;
+  /** Whether this node is MASTER of another group than that. */
+  readonly isMasterBeside: (group: string) => boolean;
+
+  readonly sync: UnprotectedFlows;
+}
+
+/** The data path of one traffic group. */
+export interface GroupParts extends CaptureParts {
+  readonly changes: CommittedChanges;
+  readonly kernelEvents: KernelEvents;
+  readonly reconciler: Reconciler;
+  readonly schedule: ReconcileSchedule;
+  readonly expectations: ExpectationComparison;
+  readonly promotion: Promotion;
+  readonly forwarding: Forwarding;
+  readonly forwarders: Forwarders;
+  readonly ownerChanges: OwnerChanges;
+  readonly census: CensusDependencies;
+  readonly carried: CarriedFlows;
+}
+
+/** All that the data path knows of the role. */
+export interface RolePort extends Pick<TenureContext, 'vipStamps' | 'followsVips'> {
+  readonly dispatch: (input: Input) => void;
+  readonly mayClean: () => boolean;
+  readonly hasGap: () => boolean;
+  readonly hasLostTraffic: () => boolean;
+  readonly isReady: () => boolean;
+  /** Whether the node is neither MASTER nor active. */
+  readonly isBackup: () => boolean;
+  readonly activity: Activity;
+  /** A dump of the active node's kernel begins. */
+  readonly observeDump: (truth: Truth) => DumpObserver;
+}
+
+export function makeGroupParts(
+  group: string,
+  options: ReplicatorOptions,
+  firewall: FirewallContext,
+  role: RolePort,
+): GroupParts {
+  const { node, replication } = options;
+  const isRelaying = (): boolean => role.isBackup() && options.applier.writesKernel;
+  const { selectors, table } = firewall;
+  const position = options.groups.findIndex(({ name }) => name === group);
+  const isOwnRow = (slot: number): boolean => selectors.indexOfRow(table, slot) === position;
+  const basics = { ...firewall, ...role, options, group, isOwnRow };
+  const onRevoked = (flow: FlowFields): void => reconciler.noteEvent(flow);
+  const context = {
+    ...basics,
+    tenure: new Tenure(basics),
+    revoked: new RevokedKeys({ ...basics, onRevoked }),
+    isMaster: (): boolean => role.activity.mastering,
+    domain: new Domain(options.domain, (flow) => firewall.selectors.isIn(group, flow)),
+    admission: new Admission(options.capture, firewall.rules),
+    room: new Room(options.room, firewall.kernel),
+    isForwarding: (): boolean => isRelaying() && forwarding.isOn,
+    notePacket: () => isRelaying() && forwarding.notePacket() && firewall.publish(),
+    requestResync: (reason: string): void => schedule.request(reason),
+    onUnnotedLoss: (): void => promotion.forget(),
+  };
+  const applier = new Applier(context);
+  const capture = new Capture({ ...context, applier });
+  const both = { ...context, applier, capture, forwarders: new Forwarders(context) };
+  const forwarding: Forwarding = new Forwarding(both);
+  const carried = new CarriedFlows(replication?.asymmetric ?? false, {
+    ...both,
+    hold: applier.hold,
+    isActive: () => capture.running,
+  });
+  const ownerChanges = new OwnerChanges(both);
+  const expectations = new ExpectationComparison({ ...both, ownerChanges });
+  const observe = (truth: Truth): DumpObserver | null =>
+    carried.observe(capture.running ? role.observeDump(truth) : null);
+  const reconciler = new Reconciler({ ...both, expectations, observe });
+  const parts = { ...both, ownerChanges, reconciler };
+  const promotion = new Promotion(parts);
+  const schedule = new ReconcileSchedule(parts);
+  return {
+    ...parts,
+    promotion,
+    expectations,
+    schedule,
+    carried,
+    forwarding,
+    kernelEvents: new KernelEvents(parts),
+    changes: new CommittedChanges(parts),
+    census: {
+      node,
+      capture,
+      domain: context.domain,
+      groupOf: (flow) => groupOf(flow, group, options, firewall),
+    },
+  };
+}
+
+/** Flows of no group belong to the first group that is active on this node, so that each is counted once. */
+function groupOf(
+  flow: FlowFields,
+  group: string,
+  { groups, node }: ReplicatorOptions,
+  { selectors, state }: FirewallContext,
+): 'own' | 'none' | 'other' {
+  const selected = groups[selectors.indexOf(flow)];
+  if (selected !== undefined) return selected.name === group ? 'own' : 'other';
+  const first = groups.find(({ name }) => activeOf(state.group(name)) === node);
+  return first?.name === group ? 'none' : 'other';
+}

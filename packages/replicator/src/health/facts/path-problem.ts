@@ -1,0 +1,7 @@
+import type { PathFinding } from '../../path-checks/findings.ts';
+import type { Problem } from '../../views/health.ts';
+import { problem } from '../registry/problems.ts';
+
+export function pathProblem(member: string, { message, subject, rejected }: PathFinding): Problem {
+  return problem('path-failed', member, `${message}.`, { reason: rejected ? 'rejected' : subject });
+}

@@ -1,0 +1,287 @@
+import { proposeRequest } from '../calls/propose-request.ts';
+import { RefusalError } from '../errors.ts';
+import { quorumText } from '../health/facts/quorum.ts';
+import { failoversOf } from '../health/failover-history.ts';
+import { CommandKind } from '../log/command.ts';
+import type { NodeEvent } from '../log/event-log.ts';
+import type { Backup, BackupInfo, MemberChange } from '../ports.ts';
+import { pause } from '../tasks.ts';
+import { completeReport } from '../verify/verify-report.ts';
+import type {
+  ActivationView,
+  AdminPort,
+  DrillReport,
+  DrillRequest,
+  ExpectationView,
+  FlowEvent,
+  FlowOrder,
+  FlowOrderResult,
+  FlowPage,
+  FlowQuery,
+  FlowView,
+  SetVerification,
+  SurveyReport,
+  VerifyReport,
+} from '../views/admin-port.ts';
+import type { Explanation } from '../views/coverage.ts';
+import { viewExpectation } from '../views/expectation-view.ts';
+import type { Failover } from '../views/health.ts';
+import type { NodeStatus } from '../views/status.ts';
+import { MemberChanges } from './changes/member-changes.ts';
+import { RemovalDrain } from './changes/removal-drain.ts';
+import { Switchover, type SwitchoverOptions } from './changes/switchover.ts';
+import { Drill, type DrillDependencies, type FlowProbe, noProbe } from './drill/drill.ts';
+import { Explainer } from './flows/explainer.ts';
+import { FlowListing, nextIteration } from './flows/flow-listing.ts';
+import { firstKernelCursor, KernelListing } from './flows/kernel-listing.ts';
+import { NewestFlows } from './flows/newest-flows.ts';
+import type { AdministeredNode } from './member/administered-node.ts';
+import { Owners } from './member/owners.ts';
+import { isOnItsOwn, requireQuorum, throughLog } from './member/quorum.ts';
+import { ClusterOrders } from './orders/cluster-orders.ts';
+import { OrderRelay } from './orders/order-relay.ts';
+import { type HealthSources, StatusBoard } from './status/status-board.ts';
+
+export type AdminOptions = SwitchoverOptions;
+
+interface AdminSources extends HealthSources, Pick<DrillDependencies, 'watchTraffic'> {
+  /** Stores whether the node is to start drained. */
+  keepDrained?(isDrained: boolean): Promise<void>;
+  verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
+}
+
+/** Between two questions for what is committed. */
+const readRetryMs = 50;
+/** By then each member has reported the flows that it counted for a verification. */
+const reportMs = 600;
+
+/** What people may ask of a running node and have it do. */
+export class Admin implements AdminPort {
+  readonly board: StatusBoard;
+  readonly #options: AdminOptions;
+  readonly #node: AdministeredNode;
+  readonly #listing: FlowListing;
+  readonly #kernelListing: KernelListing | null;
+  readonly #newestFlows: NewestFlows;
+  readonly #orders: ClusterOrders;
+  readonly #switchover: Switchover;
+  readonly #drill: Drill;
+  readonly #sources: AdminSources | undefined;
+  readonly #explainer: Explainer;
+  readonly #removalDrain: RemovalDrain;
+  readonly #memberChanges: MemberChanges;
+
+  constructor(
+    options: AdminOptions,
+    node: AdministeredNode,
+    probe: FlowProbe = noProbe,
+    nextTurn: () => Promise<void> = nextIteration,
+    sources?: AdminSources,
+  ) {
+    this.board = new StatusBoard(options.vrrpMode, node, sources);
+    this.#options = options;
+    this.#node = node;
+    this.#explainer = new Explainer(node, () => this.status());
+    this.#sources = sources;
+    this.#listing = new FlowListing(node, nextTurn);
+    this.#kernelListing = node.parts.flows && new KernelListing(node, node.parts.flows, nextTurn);
+    this.#newestFlows = new NewestFlows(node);
+    this.#orders = new ClusterOrders(node, new OrderRelay(node), this.#listing);
+    this.#switchover = new Switchover(options, node, this.board);
+    this.#removalDrain = new RemovalDrain(node);
+    this.#memberChanges = new MemberChanges(options, node, sources);
+    this.#drill = new Drill(node, {
+      probe,
+      status: () => this.status(),
+      switchover: this.#switchover,
+      watchTraffic: sources?.watchTraffic,
+    });
+  }
+
+  status(): NodeStatus {
+    return this.board.status();
+  }
+
+  waitForNewFlows(isLocal: boolean): Promise<void> {
+    return this.#newestFlows.wait(isLocal);
+  }
+
+  listsKernel(): boolean {
+    return isOnItsOwn(this.#node);
+  }
+
+  flows(query: FlowQuery, pageSize: number): AsyncIterable<readonly FlowView[]> {
+    return this.#listingAt(0).pages(query, pageSize);
+  }
+
+  flowPage(query: FlowQuery, from: number, limit: number, signal?: AbortSignal): Promise<FlowPage> {
+    return this.#listingAt(from).page(query, from, limit, signal);
+  }
+
+  orderFlows(order: FlowOrder, by?: string): Promise<FlowOrderResult> {
+    return this.#orders.run(order, by ?? null);
+  }
+
+  async limitFlows(flowsMax: number): Promise<void> {
+    await this.#requireQuorum();
+    const log = { ...this.#node.dependencies, ...this.#node.parts };
+    await proposeRequest({ kind: CommandKind.limit, flowsMax }, log).catch((cause: Error) => {
+      const message = `it is not known whether the limit was set (${cause.message}); check raftwall status`;
+      throw new RefusalError('no-quorum', message);
+    });
+    this.#node.events.noteAction({ kind: 'limit', atMs: Date.now(), flowsMax });
+  }
+
+  async barrier(): Promise<void> {
+    const { clock } = this.#node.dependencies;
+    const deadlineMs = clock.nowMs() + this.#options.transferTimeoutMs;
+    const index = await this.#readIndex(deadlineMs);
+    const behind = unknowable('the table has not caught up');
+    while (this.#node.appliedIndex < index) {
+      if (clock.nowMs() > deadlineMs) throw new RefusalError('no-quorum', behind);
+      await pause(clock, 1);
+    }
+  }
+
+  expectations(): readonly ExpectationView[] {
+    const { expectations } = this.#node.dependencies.state;
+    const owners = new Owners(this.#node);
+    return [...expectations.values()].map((it) => viewExpectation(it, owners.ofKey(it.master)));
+  }
+
+  activations(): readonly ActivationView[] {
+    const { decided } = this.#node.dependencies.state.activations;
+    return decided.map(({ index, group, node, epoch, refusedReason }) => {
+      return { index, group, node, epoch, accepted: refusedReason === null, refusedReason };
+    });
+  }
+
+  failovers(): readonly Failover[] {
+    const { dependencies, parts } = this.#node;
+    return [
+      ...failoversOf(dependencies.state.activations.decided, parts.promotionTimes.uncommitted),
+      ...parts.promotionTimes.unlogged,
+    ];
+  }
+
+  async transfer(target: string, group: string | null = null): Promise<void> {
+    const { transferTimeoutMs } = this.#options;
+    this.#switchover.requireLasting(target, group, this.status());
+    await throughLog(this.#switchover.run(target, group, transferTimeoutMs));
+  }
+
+  drill(request: DrillRequest): Promise<DrillReport> {
+    return this.#drill.run(request);
+  }
+
+  async drain(isPersistent = false): Promise<void> {
+    const atMs = Date.now();
+    const wasDrained = this.#node.parts.departure.isDrained;
+    await this.#node.drain();
+    if (!wasDrained) this.#node.events.noteAction({ kind: 'drain', atMs });
+    if (isPersistent) await this.#sources?.keepDrained?.(true);
+  }
+
+  async undrain(): Promise<void> {
+    await this.#sources?.keepDrained?.(false);
+    const wasDrained = this.#node.parts.departure.isDrained;
+    this.#node.undrain();
+    if (wasDrained) this.#node.events.noteAction({ kind: 'undrain', atMs: Date.now() });
+  }
+
+  async takeSnapshot(): Promise<BackupInfo> {
+    return await this.#node.parts.consensus.takeSnapshot().catch((cause) => {
+      throw new RefusalError('not-ready', `could not take a snapshot: ${(cause as Error).message}`);
+    });
+  }
+
+  openBackup(): Backup | null {
+    return this.#node.parts.consensus.openBackup();
+  }
+
+  async verify(repair: boolean): Promise<VerifyReport> {
+    await this.#requireQuorum();
+    const report = await throughLog(this.#node.parts.verification.run(repair));
+    if (this.status().routed) await pause(this.#node.dependencies.clock, reportMs);
+    const answered = report.nodes.flatMap((it) => (it.answered ? it.node : []));
+    const sets = (await this.#sources?.verifySets?.(answered)) ?? [];
+    return completeReport(report, sets, this.status());
+  }
+
+  explain(query: FlowQuery): Promise<Explanation> {
+    return this.#explainer.run(query);
+  }
+
+  async survey(): Promise<SurveyReport> {
+    await this.#requireQuorum();
+    const report = await throughLog(this.#node.parts.survey.run());
+    await this.#sources?.comparison?.compareNow();
+    return report;
+  }
+
+  reconcile(reason: string): Promise<void> {
+    return this.#node.reconcileNow(reason);
+  }
+
+  async changeMembers(change: MemberChange): Promise<void> {
+    if (change.kind === 'remove' && change.force && this.board.isRemovedBy(change.id)) {
+      const message = `${change.id} runs, and has removed this node. This node must join again: run \`raftwall reset\``;
+      throw new RefusalError('member-change-failed', message);
+    }
+    let isDrained = false;
+    try {
+      await this.#memberChanges.run(change, async (id) => {
+        isDrained = await throughLog(this.#removalDrain.begin(id, this.status()));
+        await throughLog(this.#switchover.relieve(id, this.status()));
+      });
+    } catch (error) {
+      if (isDrained) await this.#removalDrain.undo(change.id);
+      throw error;
+    }
+  }
+
+  onEvent(listener: (event: NodeEvent) => void): () => void {
+    return this.#node.events.onEvent(listener);
+  }
+
+  watchFlows(query: FlowQuery, listener: (events: readonly FlowEvent[]) => void): () => void {
+    return this.#node.flowFeed.watch(query, listener);
+  }
+
+  recentEvents(): readonly NodeEvent[] {
+    return this.#node.events.recent();
+  }
+
+  /** A listing goes on where it has begun, in the table or in the kernel. */
+  #listingAt(cursor: number): FlowListing | KernelListing {
+    const isOfKernel = cursor === 0 ? this.listsKernel() : cursor >= firstKernelCursor;
+    return isOfKernel && this.#kernelListing !== null ? this.#kernelListing : this.#listing;
+  }
+
+  /** That a leader is gone shows only after a while: what it did not answer, the next one is asked. */
+  async #readIndex(deadlineMs: number): Promise<number> {
+    const { clock } = this.#node.dependencies;
+    const alone = unknowable('this node has no quorum');
+    for (;;) {
+      await requireQuorum(this.#node, alone);
+      try {
+        return await this.#node.parts.consensus.readIndex();
+      } catch (cause) {
+        const refusal = unknowable((cause as Error).message);
+        if (clock.nowMs() > deadlineMs) throw new RefusalError('no-quorum', refusal);
+      }
+      await pause(clock, readRetryMs);
+    }
+  }
+
+  /** The refusal names the members that are missing. */
+  async #requireQuorum(): Promise<void> {
+    await requireQuorum(this.#node, '').catch(() => {
+      throw new RefusalError('no-quorum', quorumText(this.status().members));
+    });
+  }
+}
+
+function unknowable(cause: string): string {
+  return `cannot confirm that the data is current (${cause}); local reads still work`;
+}

@@ -1,0 +1,109 @@
+import type { PeerCalls } from '../../calls/peer-calls.ts';
+import type { Questions } from '../../calls/questions.ts';
+import type { JoinProgress } from '../../cluster/join-progress.ts';
+import type { CoverageBoard } from '../../coverage/coverage-board.ts';
+import type { FactDetails } from '../../health/registry/problems.ts';
+import type { EventLog } from '../../log/event-log.ts';
+import type { ReplicatorCounters } from '../../metrics.ts';
+import type { MovingGroup, Preparation } from '../../moves/preparation.ts';
+import type { VrrpMode } from '../../options.ts';
+import type { Reach } from '../../path-checks/reach.ts';
+import type { Consensus, LocalDisk, Logger } from '../../ports.ts';
+import type { ProofParts } from '../../proof/parts.ts';
+import type { Steering } from '../../steering/steering.ts';
+import type { DigestWatch } from '../../verify/digest-watch.ts';
+import type { Survey } from '../../verify/survey.ts';
+import type { Verification } from '../../verify/verification.ts';
+import type { Problem } from '../../views/health.ts';
+import type { LocalGroupStatus, MemberTraffic, NodeStatus } from '../../views/status.ts';
+import type { FlowFeed } from './flow-feed.ts';
+import type { LocalFlows } from './local-flows.ts';
+import type { PromotionTimes } from './promotion-times.ts';
+import type { TableNode } from './table-node.ts';
+
+/** What a firewall knows of the packets that pass it. */
+export interface TrafficReport {
+  readonly hasVips?: boolean | undefined;
+  readonly traffic: MemberTraffic;
+  /** Whether `replication.asymmetric` is set. */
+  readonly asymmetric: boolean;
+  readonly problems: readonly Problem[];
+}
+
+/** What of a node's status depends on whether it carries traffic at all. */
+export interface KernelSide
+  extends Pick<
+    NodeStatus,
+    | 'witness'
+    | 'kernelIndex'
+    | 'ready'
+    | 'notReadyReason'
+    | 'vrrp'
+    | 'capture'
+    | 'sync'
+    | 'routing'
+    | 'steering'
+    | 'restore'
+    | 'trial'
+    | 'kernel'
+  > {
+  /** `notReadyReason` as a fact. */
+  readonly notReady?: FactDetails | undefined;
+  /** As in a `Report`. */
+  readonly hasStaleRival?: true;
+  /** Its part in each traffic group, by name; none on a witness. */
+  readonly locals: ReadonlyMap<string, LocalGroupStatus>;
+  /** null on a witness. */
+  readonly packets: TrafficReport | null;
+}
+
+interface AdministeredGroup extends Pick<MovingGroup, 'name' | 'activity'> {
+  readonly reach?: Pick<Reach, 'statusOf' | 'masterFault'> | null;
+}
+
+/** A member that people may ask and command: a firewall, or a witness. */
+export interface AdministeredNode extends TableNode {
+  readonly events: EventLog;
+  readonly flowFeed: FlowFeed;
+  readonly coverage: CoverageBoard;
+  readonly dependencies: TableNode['dependencies'] & {
+    readonly counters: ReplicatorCounters;
+    readonly logger: Logger;
+    readonly disk?: Pick<LocalDisk, 'stamp'>;
+    /** Default: that of the system. */
+    readonly wallClockMs?: () => number;
+  };
+  readonly appliedIndex: number;
+  /** Up to which the kernel has the log in every traffic group; on a witness, the table. */
+  readonly kernelIndex: number;
+  /** It is drained, its storage has failed, or its kernel cannot take the flows: a quorum would not make it ready. */
+  readonly isBarred: boolean;
+  readonly parts: {
+    readonly consensus: Consensus;
+    readonly departure: { readonly isDrained: boolean };
+    readonly firewall?: {
+      readonly proof: ProofParts;
+      readonly hook?: { readonly isMoving: boolean } | null;
+      readonly groups?: readonly AdministeredGroup[];
+      readonly context?: { readonly steering: () => Steering | null };
+    } | null;
+    /** null on a witness. */
+    readonly flows: LocalFlows | null;
+    readonly verification: Verification;
+    readonly survey: Survey;
+    readonly questions: Questions;
+    readonly calls: PeerCalls;
+    readonly preparation: Preparation;
+    readonly digestWatch: DigestWatch;
+    readonly joinProgress: JoinProgress;
+    readonly promotionTimes: PromotionTimes;
+  };
+  /** @param mode VRRP's, null without VRRP. */
+  kernelSide(mode: VrrpMode | null): KernelSide;
+  /** Commits the newest flows of this kernel, so that a reader finds them in the table. */
+  settle?(): Promise<void>;
+  reconcileNow(reason: string): Promise<void>;
+  /** Carries nothing any more until `undrain`; resolves when another node does. Rejects with a `RefusalError`. */
+  drain(): Promise<void>;
+  undrain(): void;
+}

@@ -1,0 +1,84 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
+import type { CaptureParts } from '../capture/capture.ts';
+import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { hasUnacknowledgedData, isOpenTcp } from '../flows/tcp-tracking.ts';
+import {
+  expiringSeconds,
+  graceSeconds,
+  isTimed,
+  movedSecondsMin,
+} from '../kernel/entry-timeouts.ts';
+import type { Forwarders } from './forwarders.ts';
+
+/** Between an entry and its row, which are renewed one after the other. */
+const driftSecondsMax = 30;
+/** The next dump comes within this time. */
+const dumpSecondsMax = 25;
+
+/** Renews the active node's entries that would expire only because their packets pass other firewalls (ADR 16). */
+export class UnseenPackets {
+  readonly #context: CaptureParts;
+  readonly #hasLostReporter: boolean;
+
+  /** One for each dump. */
+  constructor(context: CaptureParts, { members }: Forwarders) {
+    const reachable = context.consensus.status().members.filter((it) => it.reachable);
+    const lost = [...members].filter((id) => !reachable.some((it) => it.id === id));
+    for (const id of lost) members.delete(id);
+    this.#context = context;
+    this.#hasLostReporter = lost.length > 0;
+  }
+
+  /** A dump shows an entry that has a row. Sets `entry`'s timeout if it renews it. */
+  inspect(slot: number, row: FlowFields, entry: FlowFields): void {
+    const { table, capture, applier } = this.#context;
+    const seconds = applier.hold.rearmedSeconds(row);
+    if (isOpenTcp(entry)) {
+      if (!this.#isCutShort(slot, row, entry, seconds)) return;
+      table.setLocalFlags(slot, table.localFlags(slot) | SlotFlag.keptIdle);
+      applier.note('movedAway', slot);
+    } else if (entry.protocol !== Protocol.udp || !(entry.status & ConntrackStatus.assured)) return;
+    // A standby reports a stream's packets with its next resync, so the last ones are lost with it.
+    else if (!this.#hasLostReporter || entry.timeoutSeconds >= seconds) {
+      this.#awaitReport(slot, row, entry);
+      return;
+    }
+    applier.note('movedHere', slot);
+    entry.timeoutSeconds = seconds;
+    capture.touch(entry);
+  }
+
+  /**
+   * A kernel that sees one direction gives an idle connection five minutes, and does not always show why. So an entry expires only if no
+   * packet has changed its timeout since it was last renewed.
+   */
+  #isCutShort(slot: number, row: FlowFields, entry: FlowFields, wholeSeconds: number): boolean {
+    const { table } = this.#context;
+    if (Math.abs(row.timeoutSeconds - entry.timeoutSeconds) > driftSecondsMax) {
+      table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.keptIdle);
+    }
+    if (entry.timeoutSeconds >= expiringSeconds) return false;
+    const isUnused = (table.localFlags(slot) & SlotFlag.keptIdle) !== 0;
+    return hasUnacknowledgedData(entry) || (!isUnused && wholeSeconds > 2 * expiringSeconds);
+  }
+
+  /**
+   * A stream's packet may pass a standby just before it expires here. Its NAT port must stay taken until that standby's next resync. So it
+   * gets a grace, once after each packet.
+   */
+  #awaitReport(slot: number, row: FlowFields, entry: FlowFields): void {
+    const { table, capture, applier } = this.#context;
+    if (Math.abs(row.timeoutSeconds - entry.timeoutSeconds) > 2 * movedSecondsMin)
+      changeFlags(table, slot, 0, SlotFlag.keptIdle);
+    const isDue =
+      entry.status & ConntrackStatus.sourceNat &&
+      isTimed(entry) &&
+      entry.timeoutSeconds < dumpSecondsMax;
+    if (!isDue || table.localFlags(slot) & SlotFlag.keptIdle) return;
+    changeFlags(table, slot, SlotFlag.keptIdle);
+    applier.note('expiring', slot);
+    entry.timeoutSeconds += graceSeconds;
+    capture.touch(entry);
+  }
+}

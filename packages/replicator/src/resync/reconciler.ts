@@ -1,0 +1,248 @@
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import type { CaptureParts } from '../capture/capture.ts';
+import type { Role } from '../data-thread/planner/plan-facts.ts';
+import { KeyMemory } from '../flows/key-memory.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { Forwarders } from '../relay/forwarders.ts';
+import { UnseenPackets } from '../relay/unseen-packets.ts';
+import { readEvents, type Turns } from '../tasks.ts';
+import { TimeSlice } from '../time-slice.ts';
+import { ActiveScan, type Holds } from './active-scan.ts';
+import { DeadlineMemory } from './deadline-memory.ts';
+import type { DifferenceList } from './difference-list.ts';
+import type { ExpectationComparison } from './expectation-comparison.ts';
+import { FullPace } from './full-pace.ts';
+import { Inspection } from './inspection.ts';
+import { type ResyncCounts, reportResync } from './resync-report.ts';
+import type { DumpObserver, Scan, Truth } from './scan.ts';
+import { StandbyScan } from './standby-scan.ts';
+
+export interface ReconcileResult extends ResyncCounts {
+  readonly truth: Truth;
+  /** Whether the next round has something to mend already. */
+  readonly isUnfinished: boolean;
+  /** Whether entries that the table lacks wait for the time when they may go. */
+  readonly isUnclean: boolean;
+  /** Of an inspection: the differences, the first of them by name. */
+  readonly found?: DifferenceList;
+}
+
+interface Context extends CaptureParts {
+  /** The scans of all traffic groups run one at a time, because they mark the same rows. */
+  readonly rounds: Turns;
+  readonly expectations: ExpectationComparison;
+  readonly forwarders: Forwarders;
+  /** Called when a scan begins. */
+  readonly observe: (truth: Truth) => DumpObserver | null;
+}
+
+/** `repair` and `partial` are resyncs. The others are an `Inspection`. */
+export type Purpose = 'repair' | 'partial' | 'inspect' | 'endHolds';
+
+/** Flows that may change while a round runs before it is called off: the next one is due soon. */
+const touchedMax = 1_000_000;
+const countPollMs = 700;
+
+/** Compares kernel and table, one round after the other. */
+export class Reconciler {
+  /** How often events were lost. The start counts. */
+  losses = 1;
+  /** As in `GroupSettings`. Until a resync has ended, the kernel may have flows that nothing else knows. */
+  resyncedLosses = 0;
+  wasMaster = false;
+  /** A scan has shown which rows the kernel has. `stale`: their flags were forgotten since it began. */
+  flags: 'stale' | 'scanning' | 'current' = 'stale';
+  last: ReconcileResult | null = null;
+  /** As in the `Scan` of the last resync. */
+  hasCopiesLeft = false;
+  /** Of the running scan, until its repairs are done. */
+  progress: (Scan['progress'] & { readonly reason: string }) | null = null;
+  /** When the last resync ended. */
+  endedAtMs = 0;
+  readonly pace: FullPace;
+  readonly #context: Context;
+  readonly #probe = new FlowKeyProbe();
+  readonly #deadlines: DeadlineMemory;
+  readonly #closedDeadlines: DeadlineMemory;
+  readonly #touched = new KeyMemory(touchedMax);
+  /** Rounds that wait for the one that runs, at most one of each purpose. */
+  readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
+  /** Those that no round has ended. */
+  #holds: Holds = 'all';
+  /** `Applier.enqueued` at the start of the last round. */
+  #enqueued = 0;
+  #hasEvents = false;
+  /** The kernel's count at the start of the last resync, if that found no flow near its deadline. */
+  #restingCount: number | null = null;
+  #countedAtMs = 0;
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.#deadlines = new DeadlineMemory(context.options.reconciler.deadlinesRemembered);
+    this.#closedDeadlines = new DeadlineMemory(context.options.reconciler.deadlinesRemembered);
+    this.pace = new FullPace(context);
+  }
+
+  /** Where packets pass several kernels, only a dump shows which connections each one carries. */
+  get needsDump(): boolean {
+    const { applier, forwarders, isForwarding, hasGap } = this.#context;
+    if (this.pace.isDue || this.last?.isUnfinished || this.losses !== this.resyncedLosses)
+      return true;
+    if (applier.mode === 'active') return this.#holds !== 'none' || forwarders.isShared || hasGap();
+    return applier.isBehind || applier.ends.hasLeftovers || isForwarding();
+  }
+
+  /** Whether another resync of the active node would find nothing: no event came, and no timeout has to be watched. */
+  get isAtRest(): boolean {
+    if (this.#hasEvents || this.#restingCount === null) return false;
+    const { clock, kernel } = this.#context;
+    if (clock.nowMs() - this.#countedAtMs < countPollMs) return true;
+    // Entries may have been told to emit no events.
+    if (this.#restingCount !== kernel.count()) return false;
+    this.#countedAtMs = clock.nowMs();
+    return true;
+  }
+
+  /** A snapshot hides which flows were closed or deleted while raftwalld was down. So no entry of that time is handed over. */
+  forgoHandOver(): void {
+    if (this.resyncedLosses > 0) return;
+    this.resyncedLosses = 1;
+    this.wasMaster = false;
+    this.#context.publish();
+  }
+
+  /** An event came for this flow while a dump runs: what the dump says of it may be older. */
+  noteEvent(flow: FlowFields): void {
+    this.#hasEvents = true;
+    if (isClosedTcp(flow) && flow.timeoutSeconds > 0)
+      this.#closedDeadlines.note(
+        this.#probe.set(flow),
+        this.#context.clock.nowMs(),
+        flow.timeoutSeconds,
+      );
+    if (this.progress !== null && !this.#touched.isFull)
+      this.#touched.remember(this.#probe.set(flow));
+  }
+
+  /**
+   * Runs one round behind the one that runs; whoever asks before it has begun shares it.
+   *
+   * @returns what it found, or null if neither side may be repaired now.
+   */
+  run(reason: string, purpose: Purpose): Promise<ReconcileResult | null> {
+    const waiting = this.#waiting.get(purpose);
+    if (waiting !== undefined) return waiting;
+    const round = this.#context.rounds.take(async () => {
+      this.#waiting.delete(purpose);
+      const truth =
+        purpose === 'repair' || purpose === 'partial' ? this.#context.applier.truth : 'none';
+      return truth === null ? null : await this.#round(reason, truth, purpose);
+    });
+    this.#waiting.set(purpose, round);
+    return round;
+  }
+
+  async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
+    const { clock, kernel, applier, room, path, observe, publish, dispatch } = this.#context;
+    const [startMs, losses, refused] = [clock.nowMs(), this.losses, room.refused];
+    applier.hold.timeouts = kernel.timeouts();
+    if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#holds = 'all';
+    this.#enqueued = applier.enqueued;
+    const isSameMode = applier.watchMode();
+    const isOver = (): boolean => this.#touched.isFull || (truth !== 'none' && !isSameMode());
+    const isPartial = purpose === 'partial';
+    const [scan, observer] = [
+      this.#makeScan(truth, purpose, isOver),
+      isPartial ? null : observe(truth),
+    ];
+    if (purpose === 'repair') this.pace.begin();
+    this.progress = Object.assign(scan.progress, { reason });
+    if (truth !== 'none') {
+      [this.#hasEvents, this.#restingCount] = [false, null];
+      if (this.flags === 'stale' && !isPartial) this.flags = 'scanning';
+    }
+    try {
+      publish();
+      if (applier.mode !== 'active') path.watch(true);
+      // The data path may have closed or young connections to report.
+      await readEvents(kernel, clock);
+      // A row that is being written would look like a difference.
+      await applier.drained();
+      await scan.run(observer);
+      const durationMs = clock.nowMs() - startMs;
+      await scan.finishRepairs();
+      const { counts, isUnfinished, isUnclean } = scan;
+      const result = { reason, truth, ...counts, isUnfinished, isUnclean, durationMs };
+      if (truth === 'none') return { ...result, found: (scan as Inspection).found };
+      this.last = result;
+      this.hasCopiesLeft = scan.hasCopiesLeft;
+      reportResync(this.#context, result);
+      // A flow that is created again has lost its expectations.
+      await this.#context.expectations.run(truth);
+      await applier.drained();
+      if (truth === 'kernel' && !isOver() && scan.extras + scan.nearRows === 0)
+        this.#restingCount = scan.progress.entriesExpected;
+      if (isPartial) return result;
+      if (room.refused === refused) room.refused = 0;
+      if (!isOver()) this.#confirm(scan, truth, losses);
+      return result;
+    } finally {
+      this.progress = null;
+      this.#touched.clear();
+      path.watch(false);
+      if (truth !== 'none') this.endedAtMs = clock.nowMs();
+      dispatch({ kind: 'poll' });
+    }
+  }
+
+  /** A whole resync is done, in one role. The flows that only this kernel had are on their way to the log. */
+  #confirm(scan: Scan, truth: Truth, losses: number): void {
+    const { applier, publish } = this.#context;
+    if (this.flags === 'scanning') this.flags = 'current';
+    if (truth === 'table') applier.confirmLevel();
+    else this.#holds = this.#holds === 'all' ? 'rest' : 'none';
+    this.pace.plan(scan, truth);
+    if (truth === 'table' && applier.ends.hasLeftovers) return;
+    this.resyncedLosses = losses;
+    this.wasMaster &&= applier.mode !== 'standby';
+    publish();
+  }
+
+  #makeScan(truth: Truth, purpose: Purpose, isOver: () => boolean): Scan {
+    const { clock, applier, capture, forwarders, options, isForwarding } = this.#context;
+    const slice = new TimeSlice(options.reconciler.sliceMs, clock);
+    const isShared = capture.running ? forwarders.isShared : isForwarding();
+    const shared = {
+      ...this.#context,
+      touched: this.#touched,
+      slice,
+      isOver,
+      isShared,
+      isPartial: purpose === 'partial',
+    };
+    if (truth === 'none') return new Inspection({ ...shared, endsHolds: purpose === 'endHolds' });
+    if (truth === 'kernel') {
+      const unseen = isShared ? new UnseenPackets(shared, forwarders) : null;
+      return new ActiveScan({
+        ...shared,
+        unseen,
+        deadlines: this.#deadlines,
+        closedDeadlines: this.#closedDeadlines,
+        holds: this.#holds,
+      });
+    }
+    const role: Role = {
+      mode: 'standby',
+      epoch: 0,
+      forwards: isShared,
+      wasMaster: this.wasMaster,
+      hold: applier.hold,
+      isSteered: false,
+      uptimeMs: Infinity,
+      events: this.losses === this.resyncedLosses ? 'complete' : 'lost',
+      isReplicated: () => true,
+      isAdmitted: (flow) => capture.admission.isAdmitted(flow),
+    };
+    return new StandbyScan({ ...shared, role });
+  }
+}

@@ -1,0 +1,42 @@
+import type { TableContext } from '../group-context.ts';
+
+/** The reasons that are not plain words themselves. */
+const reasons: ReadonlyMap<string, string> = new Map([
+  ['start', 'after startup'],
+  ['activation', 'after becoming active'],
+  ['promotion', 'before becoming active'],
+  ['demotion', 'after becoming standby'],
+  ['no longer master', 'after becoming standby'],
+  ['overrun', 'after lost events'],
+  ['background', 'periodic'],
+  ['cleaning', 'to remove stale flows'],
+  ['room', 'the kernel has capacity again'],
+  ['addresses', 'after an address change'],
+  ['filter', 'after a filter change'],
+  ['emptied', 'after the table was emptied'],
+  ['deletes', 'after the active node kept deleted flows'],
+  ['survey', 'for doctor'],
+]);
+
+/** The flows that the repaired side lacked, had otherwise, and had too many. */
+export interface ResyncCounts {
+  readonly reason: string;
+  readonly created: number;
+  readonly updated: number;
+  readonly deleted: number;
+  readonly durationMs: number;
+}
+
+/** Counts a finished resync, and logs it unless it is routine. */
+export function reportResync(context: TableContext, result: ResyncCounts): void {
+  const { counters, logger, events, group } = context;
+  const { reason, created, updated, deleted } = result;
+  const details = { reason, created, updated, deleted, durationMs: Math.round(result.durationMs) };
+  const repairs = created + updated + deleted;
+  const changes = `${created} flows created, ${updated} updated, ${deleted} deleted`;
+  const text = `Resync (${reasons.get(reason) ?? reason}): ${repairs > 0 ? changes : 'no differences'}`;
+  counters.reconciles += 1;
+  counters.reconcileRepairs += repairs;
+  if (repairs > 0) logger.info(details, text);
+  if (reason !== 'background') events.add('reconcile', text, { ...details, group });
+}

@@ -1,0 +1,127 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import type { CaptureParts } from '../capture/capture.ts';
+import type { Decision } from '../data-thread/planner/decision.ts';
+import { plan } from '../data-thread/planner/plan.ts';
+import { Reason, type Role } from '../data-thread/planner/plan-facts.ts';
+import { entryDifference } from '../flows/flow-difference.ts';
+import { KeyQueue } from '../flows/key-queue.ts';
+import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import { outlives } from '../kernel/entry-timeouts.ts';
+import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
+
+/** A ready standby has every flow of the active node as a row or a pending record. Any other copy is over, and a move would bring it back. */
+export function mayDeleteCopies(context: CaptureParts): boolean {
+  const { applier, consensus, state, group, options, isReady, isForwarding } = context;
+  const { node, promoted, released } = state.group(group);
+  const followsOther = promoted && !released && node !== options.node;
+  const isIdleStandby = applier.mode === 'standby' && !isForwarding();
+  return followsOther && isIdleStandby && isReady() && consensus.status().quorum;
+}
+
+/**
+ * A standby's resync, which also hands over the flows that only it has. It only marks keys: if the planner would do something about a dumped
+ * entry, the data path looks that entry up and plans again.
+ */
+export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
+  /** Assumes that there is no pending record, so some keys are queued without need. */
+  readonly #wanted = {
+    reason: 0,
+    flow: this.row as FlowFields,
+    notes: 0,
+    ageMs: Infinity,
+    isOwn: false,
+    record: undefined,
+    recordFlow: this.row,
+    isNew: false,
+    isRecent: false,
+  };
+  readonly #found = {
+    same: this.row as FlowFields,
+    other: null,
+    otherKey: this.#wanted,
+    hasRaced: false,
+  };
+  readonly #deletesMax = this.context.options.reconciler.deletesMax;
+  /** The rows that the kernel lacked, until they are counted. The table's size limits it. */
+  readonly #missing = new KeyQueue(Infinity);
+  #hasMissing = false;
+  #deletes = 0;
+  #reports = 0;
+
+  override run(observer: DumpObserver | null): Promise<void> {
+    Object.assign(this.context.applier.ends, { deletedExtras: 0, hasLeftovers: false });
+    return super.run(observer);
+  }
+
+  protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
+    const { action, reports, setsLiberal } = this.#plan(Reason.dumped, this.row, entry);
+    if (action !== 'none' || reports) this.context.applier.note('dumped', slot);
+    else if (setsLiberal) this.context.applier.note('movedAway', slot);
+    if (entryDifference('table', this.row, entry) === 0) return;
+    this.digest = null;
+    if (action !== 'none' && !isOutdated) this.counts.updated += 1;
+  }
+
+  protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
+    const { applier, role, mayClean } = this.context;
+    // An unreplied or closed entry is left to expire.
+    if (!isReplied(entry) || (isClosedTcp(entry) && !applier.hold.isExtended(entry)))
+      return isOutdated;
+    const { action, reports } = this.#plan(Reason.extra, entry, entry);
+    this.digest = null;
+    if (reports) {
+      this.#reports += 1;
+      applier.end(entry, Reason.extra);
+    } else if (action === 'delete' && !isOutdated) {
+      // The planner reports an admitted entry that packets have used.
+      const isCopy = role.isAdmitted(entry);
+      if (!mayClean() && !(isCopy && mayDeleteCopies(this.context))) {
+        this.isUnclean = true;
+        this.hasCopiesLeft ||= isCopy;
+      } else if (++this.#deletes <= this.#deletesMax) applier.end(entry, Reason.extra);
+    }
+    return isOutdated;
+  }
+
+  protected override async afterDump(): Promise<void> {
+    const { applier, role, logger } = this.context;
+    if (this.#reports > 0 && role.wasMaster)
+      logger.info({ flows: this.#reports }, 'handing over flows that only this node has');
+    if (this.#reports + this.#deletes > 0) await applier.drained();
+    this.counts.deleted = applier.ends.deletedExtras;
+    // If none of them can be deleted, resyncs would never pause.
+    this.isUnfinished =
+      applier.ends.hasLeftovers || (this.#deletes > this.#deletesMax && this.counts.deleted > 0);
+  }
+
+  override get hasSurprises(): boolean {
+    return this.#hasMissing || this.counts.deleted > 0;
+  }
+
+  /** The kernel may refuse a row, as when it is full. */
+  override async finishRepairs(): Promise<void> {
+    const { applier, table, slice } = this.context;
+    await applier.drained();
+    while (this.#missing.shift(this.key)) {
+      const slot = table.findProbe(this.key);
+      if (slot >= 0 && table.localFlags(slot) & SlotFlag.inKernel) this.counts.created += 1;
+      if (this.#missing.count % 1_024 === 0 && slice.isOver) await slice.next();
+    }
+  }
+
+  protected onMissing(slot: number, hasEvent: boolean): void {
+    if (hasEvent || (isClosedTcp(this.row) && !outlives(this.row))) return;
+    this.#hasMissing = true;
+    this.#missing.push(this.key.set(this.row));
+    changeFlags(this.context.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
+    this.context.applier.enqueue(slot);
+  }
+
+  #plan(reason: number, flow: FlowFields, entry: FlowFields): Decision {
+    this.#wanted.reason = reason;
+    this.#wanted.flow = flow;
+    this.#found.same = entry;
+    return plan(this.#wanted, this.#found, this.context.role);
+  }
+}

@@ -1,0 +1,63 @@
+import type { Clock, KernelView } from '../ports.ts';
+import { strayMs } from '../relay/forwarding.ts';
+
+export interface PacketMeterDependencies {
+  readonly kernel: KernelView;
+  readonly clock: Clock;
+  /** Whether this firewall has VIPs, whose traffic leaves with them. */
+  readonly hasVips: () => boolean;
+  /** After a boot, the neighbours send to the last MASTER until a new one has announced the VIPs. */
+  readonly awaitsMaster: () => boolean;
+}
+
+/** A firewall counts as carrying traffic, and a connection as carried, for so long after a packet. */
+export const recentSeconds = 30;
+const intervalMs = 2_000;
+
+/** Measures the packets that this kernel forwards. The packets of a former MASTER's VIPs do not count. */
+export class PacketMeter {
+  readonly #dependencies: PacketMeterDependencies;
+  #packets: number | undefined;
+  #countedAtMs = Number.NEGATIVE_INFINITY;
+  #packetAtMs = Number.NEGATIVE_INFINITY;
+  #strayUntilMs = Number.NEGATIVE_INFINITY;
+  #hadVips = false;
+  #rate = 0;
+
+  constructor(dependencies: PacketMeterDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  get #hasLostVips(): boolean {
+    return this.#hadVips && !this.#dependencies.hasVips();
+  }
+
+  get forwards(): boolean {
+    if (this.#hasLostVips) return false;
+    return this.#dependencies.clock.nowMs() - this.#packetAtMs < 1000 * recentSeconds;
+  }
+
+  get packetsPerSecond(): number {
+    return this.#rate;
+  }
+
+  check(): void {
+    const { kernel, clock, hasVips, awaitsMaster } = this.#dependencies;
+    const nowMs = clock.nowMs();
+    if (this.#hasLostVips || awaitsMaster()) {
+      this.#packets = undefined;
+      this.#packetAtMs = Number.NEGATIVE_INFINITY;
+      this.#strayUntilMs = nowMs + strayMs;
+      this.#rate = 0;
+    }
+    this.#hadVips = hasVips();
+    const elapsedMs = nowMs - this.#countedAtMs;
+    if (elapsedMs < intervalMs || nowMs < this.#strayUntilMs) return;
+    const packets = kernel.forwardedPackets();
+    const added = Math.max(0, packets - (this.#packets ?? packets));
+    this.#packets = packets;
+    this.#countedAtMs = nowMs;
+    this.#rate = Math.ceil((1000 * added) / elapsedMs);
+    if (added > 0) this.#packetAtMs = nowMs;
+  }
+}

@@ -1,0 +1,79 @@
+import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { Protocol } from '@raftwall/netlink/constants';
+import { sameKey } from '../flows/flow-place.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import { isReplied } from '../flows/tcp-tracking.ts';
+import type { Clock, KernelView } from '../ports.ts';
+import { pause } from '../tasks.ts';
+
+export interface UnrepliedSampleDependencies {
+  readonly kernel: KernelView;
+  readonly clock: Clock;
+  /** Whether the flow passes this firewall and the replication filter. */
+  readonly isCandidate: (flow: FlowFields) => boolean;
+}
+
+/** Of TCP, and again of the other protocols. */
+export const sampleSize = 16;
+/** A timeout that no packet renews falls by at least two seconds in this time. */
+const waitMs = 2_500;
+/** The pause after a dump is so many times as long as the dump, within these bounds. */
+const pausePerDump = 200;
+const [pauseMsMin, pauseMsMax] = [3_000, 120_000];
+
+/** Picks flows of this kernel that get no reply here. */
+export class UnrepliedSample {
+  readonly #dependencies: UnrepliedSampleDependencies;
+  #dueAtMs = Number.NEGATIVE_INFINITY;
+  #taking: Promise<readonly FlowRecord[]> | null = null;
+
+  constructor(dependencies: UnrepliedSampleDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Callers share a sample that is under way. During the pause after it, the sample is empty. */
+  take(): Promise<readonly FlowRecord[]> {
+    if (this.#taking === null && this.#dependencies.clock.nowMs() >= this.#dueAtMs) {
+      this.#taking = this.#sample().finally(() => {
+        this.#taking = null;
+      });
+    }
+    return this.#taking ?? Promise.resolve([]);
+  }
+
+  /** Without a handshake, only repeated requests show that a flow still takes this path. */
+  async #sample(): Promise<readonly FlowRecord[]> {
+    const { kernel, clock } = this.#dependencies;
+    const flows = await this.#youngest();
+    if (flows.length === 0) return [];
+    await pause(clock, waitMs);
+    const waiting: FlowRecord[] = [];
+    await kernel.lookup(flows, 'original', (position, entry) => {
+      const flow = flows[position]!;
+      if (isReplied(entry) || !sameKey(entry, flow)) return;
+      const isRepeated = entry.timeoutSeconds >= flow.timeoutSeconds - 1;
+      if (entry.protocol === Protocol.tcp || isRepeated) waiting.push(copyOfFlow(entry));
+    });
+    return waiting;
+  }
+
+  /** Their replies are the most likely to be repeated. */
+  async #youngest(): Promise<readonly FlowRecord[]> {
+    const { kernel, clock, isCandidate } = this.#dependencies;
+    const [tcp, others]: [FlowRecord[], FlowRecord[]] = [[], []];
+    const take = (entry: FlowFields): void => {
+      const best = entry.protocol === Protocol.tcp ? tcp : others;
+      const leastSeconds = best[sampleSize - 1]?.timeoutSeconds ?? 0;
+      if (entry.timeoutSeconds <= leastSeconds || !isCandidate(entry)) return;
+      best[Math.min(best.length, sampleSize - 1)] = copyOfFlow(entry);
+      best.sort((left, right) => right.timeoutSeconds - left.timeoutSeconds);
+    };
+    const startMs = clock.nowMs();
+    await kernel.dump((page) => {
+      while (page.next()) if (!isReplied(page.entry)) take(page.entry);
+    });
+    const pauseMs = pausePerDump * (clock.nowMs() - startMs);
+    this.#dueAtMs = startMs + Math.min(pauseMsMax, Math.max(pauseMsMin, pauseMs));
+    return [...tcp, ...others];
+  }
+}

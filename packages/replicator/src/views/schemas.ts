@@ -1,0 +1,12 @@
+// The schemas from which the views take their types, for the admin API.
+// Only this entry point loads typebox. Elsewhere a schema is imported with `import type`.
+
+export { FlowSchema, KeySchema } from '../flows/flow-schema.ts';
+export type { ViewOf } from '../view-of.ts';
+export { ActivationSchema, FailoverSchema } from './activation-schema.ts';
+export { DrillReportSchema } from './drill-schema.ts';
+export { ExpectationSchema } from './expectation-schema.ts';
+export { ExplanationSchema } from './explanation-schema.ts';
+export { MemberSchema, StatusSchema } from './status-schema.ts';
+export { SurveySchema } from './survey-schema.ts';
+export { VerifySchema } from './verify-schema.ts';
