@@ -6,7 +6,7 @@ import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { jsonText } from '../output/table.ts';
 import { checkReboot } from '../reboot/reboot-check.ts';
-import { verdictText } from '../reboot/verdict.ts';
+import { verdictText } from '../reboot/report.ts';
 
 /** `drain`: returns when another node carries the traffic. The verdict on a reboot does not change the exit status. */
 export function drain(persistent: boolean): Run {

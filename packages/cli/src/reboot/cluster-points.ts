@@ -1,7 +1,7 @@
 import { type HealthProblem, listText, type NodeStatus } from '@raftwall/admin-api/client';
 import { rowOf } from '@raftwall/daemon/host-checks';
+import { type Point, point } from './report.ts';
 import { successorsOf } from './traffic-points.ts';
-import { type Point, point } from './verdict.ts';
 
 /** The place of the traffic is not decided. */
 const unsettledCodes = ['split-brain', 'vips-misplaced', 'failover-hook-pending'];

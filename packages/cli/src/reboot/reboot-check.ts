@@ -1,9 +1,9 @@
 import type { AdminClient, NodeStatus } from '@raftwall/admin-api/client';
 import type { Host } from '@raftwall/daemon/host-checks';
 import { absencePoints, problemPoints } from './cluster-points.ts';
+import { point, type RebootVerdict, verdictOf } from './report.ts';
 import { servicePoints } from './service-points.ts';
 import { trafficPoints } from './traffic-points.ts';
-import { point, type RebootVerdict, verdictOf } from './verdict.ts';
 
 interface Dependencies {
   readonly client: Pick<AdminClient, 'status'>;

@@ -1,6 +1,6 @@
 import type { NodeStatus } from '@raftwall/admin-api/client';
 import { forecastBoot, type Host } from '@raftwall/daemon/host-checks';
-import { type Point, point } from './verdict.ts';
+import { type Point, point } from './report.ts';
 
 /**
  * Whether the member's services will start again.

@@ -1,5 +1,5 @@
 import { listText, type NodeStatus } from '@raftwall/admin-api/client';
-import { type Point, point } from './verdict.ts';
+import { type Point, point } from './report.ts';
 
 /** The other firewalls that carry traffic. */
 export function successorsOf({ node, health, groups, members }: NodeStatus): string[] {

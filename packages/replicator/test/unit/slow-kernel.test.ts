@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
-import { pair } from '../support/linked-paths.ts';
+import { pair } from '../support/linked-loops.ts';
 
 const answered = Status.seenReply | Status.confirmed;
 const query = (at: number) => flowOf({ protocol: 17, status: answered, sport: 1_000 + at });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { PathEvent, portIdFactor } from '../../src/data-thread/messages/channel.ts';
 import { RecordReader } from '../../src/data-thread/messages/record-list.ts';
 import { flowOf, Status } from '../support/flows.ts';
-import { pair } from '../support/linked-paths.ts';
+import { pair } from '../support/linked-loops.ts';
 
 const [SYN_SENT, SYN_RECV, ESTABLISHED, FIN_WAIT, TIME_WAIT] = [1, 2, 3, 4, 7];
 const syn = { kind: PathEvent.new, state: SYN_SENT, opens: false };

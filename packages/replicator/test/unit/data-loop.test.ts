@@ -7,7 +7,7 @@ import { GenerationClock } from '../../src/data-thread/records/generation-clock.
 import { packFlows } from '../../src/flows/packed-flows.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
-import { pair } from '../support/linked-paths.ts';
+import { pair } from '../support/linked-loops.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 const synAck = flowOf({ state: 2, status: Status.confirmed | Status.seenReply });
