@@ -37,7 +37,7 @@ export class Invariants implements Observer {
   readonly #writers = new Map<string, string>();
   /** By node and connection: when the daemon last created the entry. */
   readonly #createdAtMs = new Map<string, number>();
-  /** By node and member: when it applied the member's readiness, which reaches its data path a moment later. */
+  /** By node and member: when it applied the member's readiness, which reaches its data thread a moment later. */
   readonly #announcedAtMs = new Map<string, number>();
   /** By node: the kernel of its last daemon. Its answer may arrive after its power has failed. */
   readonly #kernels = new Map<string, Host['conntrack']>();
@@ -174,7 +174,7 @@ export class Invariants implements Observer {
     const { counters } = daemon.member.dependencies;
     const released = (this.#unprotected.get(counters) ?? 0) + 1;
     this.#unprotected.set(counters, released);
-    // The count comes from the data path's thread.
+    // The count comes from the data thread's thread.
     daemon.process.setTimer(100, () => {
       const { 'not-held': _, ...counts } = counters.syncUnprotected;
       if (daemon.isExiting || released <= Object.values(counts).reduce((sum, count) => sum + count))

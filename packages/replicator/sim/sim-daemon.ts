@@ -235,7 +235,7 @@ export class SimDaemon {
     if (host.isWitness) return new Witness(options, appliedIndex, common);
     const ports = host.instances.map((instance) => this.#portsOf(instance));
     if (host.plan.mode === null) ports.push(this.#leaderPorts());
-    const pathPorts = {
+    const dataPorts = {
       clock: this.process,
       wallClockMs: () => Date.UTC(2026, 0) + host.world.nowMs + numberOf(host.id) * clockSkewMs,
       sendToPeer: (to: string, bytes: Uint8Array) => this.#followed?.sendDirect(to, bytes) ?? false,
@@ -246,13 +246,13 @@ export class SimDaemon {
     return new Replicator(options, appliedIndex, {
       ...common,
       kernel: this.kernel,
-      wallClockMs: pathPorts.wallClockMs,
+      wallClockMs: dataPorts.wallClockMs,
       disk: simDisk(host, this.process, {
-        wallMs: () => pathPorts.wallClockMs() + host.clockJumpMs,
+        wallMs: () => dataPorts.wallClockMs() + host.clockJumpMs,
         applied: () => ({ index: this.#machine!.appliedIndex, term: this.#machine!.appliedTerm }),
       }),
       steeringKernel: host.plan.routes?.isSteered ? host.steering.open() : null,
-      dataPath: simThread(pathPorts, random, {
+      dataChannel: simThread(dataPorts, random, {
         cacheSizes: host.plan.cacheSizes ?? defaultSetup.cacheSizes,
         random: () => entropy.next(),
       }),

@@ -1,28 +1,28 @@
 import type { Random } from 'raft-ts/testing';
-import { DataPath, type PathPorts } from '../src/data-thread/data-loop.ts';
-import type { FromPath, PathChannel } from '../src/data-thread/messages/channel.ts';
-import type { PathSetup } from '../src/data-thread/setup.ts';
+import { DataLoop, type DataPorts } from '../src/data-thread/data-loop.ts';
+import type { DataChannel, FromDataThread } from '../src/data-thread/messages/channel.ts';
+import type { DataSetup } from '../src/data-thread/setup.ts';
 
 const delayMsMax = 0.5;
 /** Either thread is sometimes busy for longer. */
 const stallChance = 0.01;
 export const stallMsMax = 20;
 
-class SeededPath extends DataPath {
-  protected override readonly setup: PathSetup;
+class SeededLoop extends DataLoop {
+  protected override readonly setup: DataSetup;
 
-  constructor(ports: PathPorts, setup: PathSetup) {
+  constructor(ports: DataPorts, setup: DataSetup) {
     super(ports);
     this.setup = setup;
   }
 }
 
-/** A data path as raftwalld runs it: its messages to and from the node take time, and keep their order. */
+/** A data thread as raftwalld runs it: its messages to and from the node take time, and keep their order. */
 export function simThread(
-  ports: Omit<PathPorts, 'post'>,
+  ports: Omit<DataPorts, 'post'>,
   random: Random,
-  setup: PathSetup,
-): PathChannel {
+  setup: DataSetup,
+): DataChannel {
   const pipe = <Message>(deliver: (message: Message) => void) => {
     const queue: Message[] = [];
     return (message: Message): void => {
@@ -33,10 +33,10 @@ export function simThread(
       });
     };
   };
-  let listener = (_: FromPath): void => {};
-  const path = new SeededPath({ ...ports, post: pipe((message) => listener(message)) }, setup);
+  let listener = (_: FromDataThread): void => {};
+  const loop = new SeededLoop({ ...ports, post: pipe((message) => listener(message)) }, setup);
   return {
-    post: pipe((message) => path.onMessage(message)),
+    post: pipe((message) => loop.onMessage(message)),
     listen: (it) => {
       listener = it;
     },

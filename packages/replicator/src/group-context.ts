@@ -1,5 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { PathClient } from './data-thread/client.ts';
+import type { DataThreadClient } from './data-thread/client.ts';
 import type { RevokedKeys } from './ended/revoked-keys.ts';
 import type { Tenure } from './ended/tenure.ts';
 import type { Admission } from './flows/admission.ts';
@@ -25,7 +25,7 @@ export interface TableContext extends NodeContext {
   readonly options: ReplicatorOptions;
   readonly group: string;
   readonly kernel: KernelView;
-  readonly path: PathClient;
+  readonly dataThread: DataThreadClient;
   readonly selectors: GroupSelectors;
   readonly domain: Domain;
   readonly admission: Admission;
@@ -49,9 +49,9 @@ export interface TableContext extends NodeContext {
   readonly mayClean: () => boolean;
   /** Whether a standby gets new flows from the log alone. */
   readonly needsLog: () => boolean;
-  /** As in `PathSettings`. */
+  /** As in `DataSettings`. */
   readonly commitsRarely: () => boolean;
-  /** Informs the role, and the data path of its settings. */
+  /** Informs the role, and the data thread of its settings. */
   readonly dispatch: (input: Input) => void;
   readonly publish: () => void;
   readonly requestResync: (reason: string) => void;

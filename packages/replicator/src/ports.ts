@@ -107,7 +107,7 @@ export interface Kernel {
   close(): Promise<void>;
 }
 
-/** The part of the kernel that a node reads beside its data path. */
+/** The part of the kernel that a node reads beside its data thread. */
 export type KernelTable = Omit<
   Kernel,
   'listen' | 'hurry' | 'caughtUp' | 'newBatch' | 'execute' | 'lookup' | 'close'
@@ -116,7 +116,7 @@ export type KernelTable = Omit<
 /** @param isAhead whether the entry is of an open flow whose commit is still to come */
 export type OnFound = (position: number, entry: FlowFields, isAhead: boolean) => void;
 
-/** The kernel as the parts of a node see it. They cannot write it: the data path's planner chooses every command. */
+/** The kernel as the parts of a node see it. They cannot write it: the data thread's planner chooses every command. */
 export interface KernelView extends KernelTable, Pick<Kernel, 'hurry' | 'caughtUp'> {
   lookup(flows: readonly FlowFields[], by: LookupBy, found: OnFound): Promise<void>;
   /** Brings up to 250 flows before the planner. @returns a verdict or a negative errno for each */

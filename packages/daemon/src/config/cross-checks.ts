@@ -1,5 +1,5 @@
 import type { DraftConfig } from './draft.ts';
-import type { Faults, Path } from './fault.ts';
+import type { Faults, KeyPath } from './fault.ts';
 import { isLinkLocal, isLoopback, splitZone } from './ip.ts';
 import { collide, peerListen } from './listen-address.ts';
 import { type Endpoint, endpointOf } from './net-fields.ts';
@@ -112,7 +112,11 @@ function checkVirtualAddresses(draft: DraftConfig, faults: Faults): void {
     isLinkLocal(address) ? placementText({ address, device, prefixLength: null }) : address,
   );
   reportRepeats(entries, (index) => [...at, index], faults);
-  const reportIfVirtual = (key: Path, endpoint: Endpoint | null | undefined, allowed: string) => {
+  const reportIfVirtual = (
+    key: KeyPath,
+    endpoint: Endpoint | null | undefined,
+    allowed: string,
+  ) => {
     if (endpoint == null || !addresses.includes(splitZone(endpoint.host).address)) return;
     faults.add(key, `is ${endpoint.text}, a virtual IP, which moves between nodes`, allowed);
   };

@@ -1,5 +1,5 @@
 /** Keys and list positions from the document's root to a value. */
-export type Path = readonly (string | number)[];
+export type KeyPath = readonly (string | number)[];
 
 /** One thing that is wrong in a configuration. */
 export interface Fault {
@@ -15,7 +15,7 @@ export interface Fault {
 }
 
 /** The name of a key as people write it. */
-function keyOf(path: Path): string {
+function keyOf(path: KeyPath): string {
   let text = '';
   for (const part of path) {
     text += typeof part === 'number' ? `[${part}]` : text === '' ? part : `.${part}`;
@@ -31,7 +31,7 @@ export function formatFault(fault: Fault): string {
 }
 
 /** Says where in a file a value is written; null when the value is not written. */
-export type Locate = (path: Path) => { line: number; column: number } | null;
+export type Locate = (path: KeyPath) => { line: number; column: number } | null;
 
 /** Collects faults while a configuration is read, so that a person sees all of them at once. */
 export class Faults {
@@ -43,7 +43,7 @@ export class Faults {
   }
 
   /** @param path The key at fault; its nearest written ancestor gives the place. */
-  add(path: Path, problem: string, allowed: string | null = null): void {
+  add(path: KeyPath, problem: string, allowed: string | null = null): void {
     let place = this.#locate(path);
     for (let length = path.length - 1; place === null && length > 0; length -= 1) {
       place = this.#locate(path.slice(0, length));

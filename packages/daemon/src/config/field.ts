@@ -1,4 +1,4 @@
-import type { Faults, Path } from './fault.ts';
+import type { Faults, KeyPath } from './fault.ts';
 import { nearest } from './nearest.ts';
 
 /** One key of the configuration: what it means, what it allows, what it is when absent. */
@@ -14,16 +14,16 @@ export interface Field<T> {
   /** The keys below, for the reference. */
   readonly children: Readonly<Record<string, Field<unknown>>> | null;
   /** Value of an absent key; never called when `required`. */
-  absent(at: Path, faults: Faults): T;
+  absent(at: KeyPath, faults: Faults): T;
   /** @returns The value, or undefined after having reported why there is none. */
-  read(value: unknown, at: Path, faults: Faults): T | undefined;
+  read(value: unknown, at: KeyPath, faults: Faults): T | undefined;
 }
 
 /** The part of a field that differs from kind to kind. */
 export interface Reader<T> {
   readonly allowed: string;
   readonly children?: Readonly<Record<string, Field<unknown>>>;
-  read(value: unknown, at: Path, faults: Faults): T | undefined;
+  read(value: unknown, at: KeyPath, faults: Faults): T | undefined;
 }
 
 /** A key that must be written. */
@@ -83,7 +83,7 @@ export function mapping<F extends Readonly<Record<string, Field<unknown>>>>(
 }
 
 interface Place {
-  readonly at: Path;
+  readonly at: KeyPath;
   readonly faults: Faults;
 }
 

@@ -1,14 +1,14 @@
 import { lstat, stat, statfs } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { DraftConfig } from './draft.ts';
-import { type Fault, Faults, type Path } from './fault.ts';
+import { type Fault, Faults, type KeyPath } from './fault.ts';
 import type { DaemonConfig } from './options.ts';
 import { stateNames } from './state-names.ts';
 import { DEFAULT_TRACK_FILE } from './vrrp-options.ts';
 
 /** A path that the daemon creates. */
 interface OwnPath {
-  readonly at: Path;
+  readonly at: KeyPath;
   readonly path: string;
   readonly kind: 'directory' | 'socket' | 'FIFO' | 'file';
 }
@@ -46,7 +46,7 @@ export async function occupiedPaths(config: DaemonConfig): Promise<readonly Faul
 }
 
 function ownPaths({ node, api, vrrp }: DraftConfig): readonly OwnPath[] {
-  const own = (kind: OwnPath['kind'], path: string | undefined, ...at: Path): OwnPath[] =>
+  const own = (kind: OwnPath['kind'], path: string | undefined, ...at: KeyPath): OwnPath[] =>
     path === undefined ? [] : [{ kind, path, at }];
   const always = [
     ...own('directory', node?.dataDir, 'node', 'dataDir'),

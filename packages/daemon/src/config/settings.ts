@@ -25,7 +25,7 @@ export interface Settings {
 
 export const noSettings: Settings = { revision: 0, sections: {} };
 
-/** It decides which queues the data path has, so it needs a restart. */
+/** It decides which queues the data thread has, so it needs a restart. */
 const fileOnlyKey = 'replication.asymmetric';
 
 export function isInSections(key: string, names: readonly string[]): boolean {

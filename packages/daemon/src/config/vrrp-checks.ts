@@ -1,6 +1,6 @@
 import { type KeepalivedTextKind, keepalivedTextRule } from '@raftwall/keepalived';
 import type { DraftConfig, DraftVrrp } from './draft.ts';
-import type { Faults, Path } from './fault.ts';
+import type { Faults, KeyPath } from './fault.ts';
 import { describe } from './field.ts';
 import { overlap, parsePrefix } from './ip.ts';
 import { reportRepeats } from './repeats.ts';
@@ -46,7 +46,7 @@ function checkOnlyGroup(vrrp: DraftVrrp, faults: Faults): void {
 function checkText(
   text: string | null | undefined,
   kind: KeepalivedTextKind,
-  { at, faults }: { at: Path; faults: Faults },
+  { at, faults }: { at: KeyPath; faults: Faults },
 ): void {
   const rule = typeof text === 'string' ? keepalivedTextRule(text, kind) : null;
   if (rule === null) return;
@@ -83,7 +83,7 @@ function checkGroups(vrrp: DraftVrrp, groups: readonly DraftGroup[], faults: Fau
   });
 }
 
-function checkInstance(instance: DraftInstance, at: Path, faults: Faults): void {
+function checkInstance(instance: DraftInstance, at: KeyPath, faults: Faults): void {
   const { group, instance: single } = instance;
   checkText(group, 'word', { at: [...at, 'group'], faults });
   checkText(single, 'word', { at: [...at, 'instance'], faults });
@@ -101,7 +101,7 @@ function instanceText({ instance }: DraftGroup): string | undefined {
 function reportFifoAsTrackFile(
   fifo: string | undefined,
   trackFile: string | undefined,
-  { at, faults }: { at: Path; faults: Faults },
+  { at, faults }: { at: KeyPath; faults: Faults },
 ): void {
   if (fifo === undefined || fifo !== trackFile) return;
   faults.add(at, `is ${fifo}, which is vrrp.fifo too`, 'another file in the same directory');

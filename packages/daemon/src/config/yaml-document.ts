@@ -12,7 +12,7 @@ import {
   type YAMLMap,
   type YAMLSeq,
 } from 'yaml';
-import { ConfigError, fileFault, type Locate, type Path } from './fault.ts';
+import { ConfigError, fileFault, type KeyPath, type Locate } from './fault.ts';
 import { isMapping } from './field.ts';
 
 /** Most values that the aliases of a file may expand to. */
@@ -95,14 +95,14 @@ class YamlReader {
     throw this.#error(error.pos[0], `is not YAML: ${error.message}`, allowed);
   }
 
-  locate(path: Path): ReturnType<Locate> {
+  locate(path: KeyPath): ReturnType<Locate> {
     const offset = this.#offsets.get(pathKey(path));
     if (offset === undefined) return null;
     const { line, col } = this.#lines.linePos(offset);
     return { line, column: col };
   }
 
-  #value(node: ParsedNode | null, path: Path): unknown {
+  #value(node: ParsedNode | null, path: KeyPath): unknown {
     if (node === null) return null;
     if (isAlias(node)) return this.#alias(node);
     const before = this.#count;
@@ -127,7 +127,7 @@ class YamlReader {
     throw this.#error(node.range[0], 'has too many aliases', allowed);
   }
 
-  #collection(node: YAMLMap.Parsed | YAMLSeq.Parsed, path: Path): unknown {
+  #collection(node: YAMLMap.Parsed | YAMLSeq.Parsed, path: KeyPath): unknown {
     if (isMap(node)) return this.#mapping(node, path);
     return node.items.map((item, index) => {
       // The items of !!pairs and !!omap are no nodes.
@@ -137,7 +137,7 @@ class YamlReader {
     });
   }
 
-  #mapping({ items, range }: YAMLMap.Parsed, path: Path): unknown {
+  #mapping({ items, range }: YAMLMap.Parsed, path: KeyPath): unknown {
     if (items.length > keysMax) {
       throw this.#error(range[0], 'has too many keys in one mapping', `at most ${keysMax}`);
     }
@@ -166,6 +166,6 @@ function scalarValue({ value, source }: Scalar.Parsed): unknown {
   return value === null || String(value) === source ? value : source;
 }
 
-function pathKey(path: Path): string {
+function pathKey(path: KeyPath): string {
   return JSON.stringify(path).toLowerCase();
 }

@@ -3,39 +3,39 @@ import { OperationWriter } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink';
 import type { ReplicatorOptions } from '@raftwall/replicator';
 import {
-  DataPath,
-  type FromPath,
-  type PathPorts,
+  DataLoop,
+  type DataPorts,
+  type FromDataThread,
   Reason,
   RecordReader,
   RecordWriter,
-  type ToPath,
-} from '@raftwall/replicator/data-path';
+  type ToDataThread,
+} from '@raftwall/replicator/data-loop';
 import { SyntheticKernel } from './synthetic-kernel.ts';
 
-type Settings = Extract<ToPath, { kind: 'settings' }>['settings'];
+type Settings = Extract<ToDataThread, { kind: 'settings' }>['settings'];
 
 const [rounds, roundsPerCommit] = [400, 25];
 const nodes = ['active', 'standby'];
 
 /**
- * Runs synthetic flows between two data paths of its own, so that V8 has compiled the code of both roles before the first burst. They share
+ * Runs synthetic flows between two data threads of its own, so that V8 has compiled the code of both roles before the first burst. They share
  * nothing with the real one, and have no sockets.
  *
  * @param isBusy whether real work goes first
  */
 export async function warmUp(
   options: ReplicatorOptions,
-  real: PathPorts,
+  real: DataPorts,
   isBusy: () => boolean,
 ): Promise<void> {
   // Node.js does this for a link's first TLS handshake. The first time, V8 discards all compiled code that reads a Uint8Array.
   Object.setPrototypeOf(new Uint8Array(1), Buffer.prototype);
   const kernels = nodes.map(() => new SyntheticKernel());
   const events: Uint8Array[] = [];
-  const paths: DataPath[] = nodes.map(
+  const loops: DataLoop[] = nodes.map(
     (node, at) =>
-      new DataPath({
+      new DataLoop({
         ...real,
         kernel: kernels[at]!,
         replyQueue: kernels[at]!.replyQueue,
@@ -43,23 +43,23 @@ export async function warmUp(
         refusalQueue: null,
         challengeQueue: null,
         sendToPeer: (_, bytes) => {
-          paths[1 - at]!.onPeerMessage(node, bytes);
+          loops[1 - at]!.onPeerMessage(node, bytes);
           return true;
         },
-        post: (message: FromPath) => {
+        post: (message: FromDataThread) => {
           if (at === 0 && message.kind === 'events') events.push(message.records);
         },
       }),
   );
-  for (const [at, path] of paths.entries())
-    for (const message of startOf(options, at)) path.onMessage(structuredClone(message));
+  for (const [at, loop] of loops.entries())
+    for (const message of startOf(options, at)) loop.onMessage(structuredClone(message));
   for (let round = 1; round <= rounds; round += 1) {
     await pause(1);
     while (isBusy()) await pause(100);
     await kernels[0]!.runFlows(hasSync(options));
-    if (round % roundsPerCommit === 0) commit(paths, events.splice(0), round);
+    if (round % roundsPerCommit === 0) commit(loops, events.splice(0), round);
   }
-  for (const path of paths) path.onMessage({ kind: 'stop' });
+  for (const loop of loops) loop.onMessage({ kind: 'stop' });
 }
 
 function hasSync({ replication }: ReplicatorOptions): boolean {
@@ -69,7 +69,7 @@ function hasSync({ replication }: ReplicatorOptions): boolean {
 }
 
 /** The operator's filters would leave the synthetic flows out. */
-function startOf(real: ReplicatorOptions, at: number): ToPath[] {
+function startOf(real: ReplicatorOptions, at: number): ToDataThread[] {
   const options: ReplicatorOptions = {
     ...real,
     node: nodes[at]!,
@@ -121,7 +121,7 @@ function startOf(real: ReplicatorOptions, at: number): ToPath[] {
 }
 
 /** Logs the new flows among the events, and gives the standby their rows. */
-function commit(paths: readonly DataPath[], events: readonly Uint8Array[], index: number): void {
+function commit(loops: readonly DataLoop[], events: readonly Uint8Array[], index: number): void {
   const [operations, rows, generations] = [
     new OperationWriter(),
     new RecordWriter(),
@@ -141,8 +141,8 @@ function commit(paths: readonly DataPath[], events: readonly Uint8Array[], index
     revoked: undefined,
     closed: undefined,
   };
-  for (const path of paths) path.onMessage(structuredClone({ kind: 'commit', index, ...batch }));
-  paths[1]!.onMessage(
+  for (const loop of loops) loop.onMessage(structuredClone({ kind: 'commit', index, ...batch }));
+  loops[1]!.onMessage(
     structuredClone({ kind: 'write', records: rows.take(), outageSeconds: null, id: 0 }),
   );
 }

@@ -1,5 +1,5 @@
 import { releaseFreeMemory } from '@raftwall/netlink';
-import type { FromPath, PathChannel, ToPath } from '@raftwall/replicator/data-path';
+import type { DataChannel, FromDataThread, ToDataThread } from '@raftwall/replicator/data-loop';
 import type { DaemonConfig } from '../config/options.ts';
 import { DataThread } from '../data-thread/data-thread.ts';
 import { LocalAddresses } from '../kernel/addresses.ts';
@@ -20,8 +20,8 @@ const trimIntervalMs = 15_000;
 /** The parts of a firewall that a witness lacks. */
 export interface Host {
   readonly kernel: HostKernel;
-  readonly thread: DataThread<ToPath, FromPath>;
-  readonly dataPath: PathChannel;
+  readonly thread: DataThread<ToDataThread, FromDataThread>;
+  readonly dataChannel: DataChannel;
   readonly addresses: LocalAddresses;
   readonly ruleset: RulesetWatch;
   readonly vrrp: JoinedVrrp;
@@ -54,7 +54,7 @@ export async function joinHost(
   stops.push(await blockConntrackd(config, logger));
   const kernel = new HostKernel(kernelOptions(config), { onFailure, logger });
   stops.push(() => kernel.close());
-  const dataPath = await startDataPath(config, kernel, dependencies);
+  const dataChannel = await startDataThread(config, kernel, dependencies);
   const trimming = setInterval(releaseFreeMemory, trimIntervalMs).unref();
   stops.push(async () => clearInterval(trimming));
   const addresses = new LocalAddresses(onFailure);
@@ -76,18 +76,18 @@ export async function joinHost(
     vrrp,
     routeSink,
     failoverManager,
-    ...dataPath,
+    ...dataChannel,
   });
 }
 
-async function startDataPath(
+async function startDataThread(
   config: DaemonConfig,
   kernel: HostKernel,
   { logger, onFailure, stops, dataWorker }: HostDependencies,
-): Promise<Pick<Host, 'thread' | 'dataPath' | 'queueKeeper'>> {
+): Promise<Pick<Host, 'thread' | 'dataChannel' | 'queueKeeper'>> {
   const holdsArrivals = config.kernel.apply && config.replication?.asymmetric === true;
   kernel.applySettings();
-  const thread = await DataThread.start<ToPath, FromPath>(
+  const thread = await DataThread.start<ToDataThread, FromDataThread>(
     dataWorker,
     { kernel: kernel.threadOptions, holdsArrivals },
     { onFailure, onListening: (bytes) => kernel.checkEventBuffer(bytes) },
@@ -96,9 +96,9 @@ async function startDataPath(
   const queueKeeper = new QueueKeeper(holdsArrivals, { logger, onFailure, thread });
   stops.push(() => queueKeeper.stop());
   await queueKeeper.follow(config);
-  const post = (message: ToPath): void => {
+  const post = (message: ToDataThread): void => {
     if (message.kind === 'settings') thread.setPeers(message.settings.peers);
     thread.post(message);
   };
-  return { thread, queueKeeper, dataPath: { post, listen: (it) => thread.listen(it) } };
+  return { thread, queueKeeper, dataChannel: { post, listen: (it) => thread.listen(it) } };
 }

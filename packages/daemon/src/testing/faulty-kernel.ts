@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Kernel, KernelEventCursor, KernelHandlers } from '@raftwall/replicator';
-import type { PathPorts } from '@raftwall/replicator/data-path';
+import type { DataPorts } from '@raftwall/replicator/data-loop';
 
 /** What is wrong with a kernel now. */
 export interface KernelFaults {
@@ -12,9 +12,9 @@ export interface KernelFaults {
 
 /** The same kernel with its faults, which are looked up at every call. */
 export function faultyKernel(
-  real: PathPorts['kernel'],
+  real: DataPorts['kernel'],
   faults: () => KernelFaults,
-): PathPorts['kernel'] {
+): DataPorts['kernel'] {
   const replaced: Partial<Kernel> = {
     execute: async (batch) => {
       const { applierDelayMs } = faults();

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import type { FlowTable } from '@raftwall/flow-table';
-import type { PathPorts } from '@raftwall/replicator/data-path';
+import type { DataPorts } from '@raftwall/replicator/data-loop';
 import { FaultyFileSystem, nodeFileSystem, type Transport } from 'raft-ts';
 import { type FaultPlan, FaultPlanError, noFaults, parseFaultPlan } from './fault-plan.ts';
 import { faultyKernel } from './faulty-kernel.ts';
@@ -38,7 +38,7 @@ export class InjectedFaults {
     return isLost(this.#plan.dropPeers, peer, direction);
   }
 
-  kernel(real: PathPorts['kernel']): PathPorts['kernel'] {
+  kernel(real: DataPorts['kernel']): DataPorts['kernel'] {
     return faultyKernel(real, () => this.#plan);
   }
 

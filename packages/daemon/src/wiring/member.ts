@@ -44,7 +44,7 @@ export function makeReplicator(
   const replicator: Replicator = new Replicator(options, storage.applied.index, {
     disk,
     kernel: host.kernel,
-    dataPath: host.dataPath,
+    dataChannel: host.dataChannel,
     routeSink: host.routeSink,
     failoverManager: host.failoverManager,
     steeringKernel: host.steering,

@@ -153,7 +153,7 @@ it.each(['fw1', 'fw2'])(
       expect(await cluster.waitActive()).toBe(fw1);
       await route(cluster, fw1, fw2);
       const sessions = await open(cluster);
-      // The data path's thread passes its counts on in batches.
+      // The data thread's thread passes its counts on in batches.
       await expect
         .poll(() => metricOf(fw2, 'raftwall_asymmetric_fetched_flows_total'))
         .toBeGreaterThan(53);

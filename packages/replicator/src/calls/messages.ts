@@ -34,7 +34,7 @@ export interface PeerMessage {
   readonly isInSync: boolean;
 }
 
-/** It tells these messages from those of the data path. */
+/** It tells these messages from those of the data thread. */
 const firstByte = 1;
 const packr = new Packr({ useRecords: false });
 

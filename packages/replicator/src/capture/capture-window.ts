@@ -29,7 +29,7 @@ export class CaptureWindow {
   #isUrgent = false;
   /** The window has a change that matters to a session and that no early copy carries. */
   #isPrompt = false;
-  /** It has a change that the data path does not send, and that should not wait for a rare commit. */
+  /** It has a change that the data thread does not send, and that should not wait for a rare commit. */
   #isShort = false;
   readonly #alarm: Alarm;
 

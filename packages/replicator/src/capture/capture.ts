@@ -129,7 +129,7 @@ export class Capture {
     if (flow.status & seenReply) this.#syncOf(flow)?.onReplied(flow);
   }
 
-  /** A whole flow that the data path has given a generation. In the mode `sync` it is committed soon, because all kernels may lose power. */
+  /** A whole flow that the data thread has given a generation. In the mode `sync` it is committed soon, because all kernels may lose power. */
   open(flow: FlowFields, generation: number): void {
     const probe = this.#probe.set(flow);
     this.destroys.onReuse(probe);

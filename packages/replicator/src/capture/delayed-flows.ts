@@ -31,7 +31,7 @@ export class DelayedFlows {
   readonly #notes = new KeyMemory(flowsRemembered);
   readonly #probe = new FlowKeyProbe();
   readonly #alarm: Alarm;
-  /** When the page that the data path works on was due; infinite without one. */
+  /** When the page that the data thread works on was due; infinite without one. */
   #releasedDueMs = Number.POSITIVE_INFINITY;
 
   constructor(context: TableContext, outbox: Outbox) {
@@ -100,14 +100,14 @@ export class DelayedFlows {
   }
 
   async #releaseDue(): Promise<void> {
-    const { clock, path, dispatch } = this.#context;
+    const { clock, dataThread, dispatch } = this.#context;
     if (Number.isFinite(this.#releasedDueMs)) return;
     while (this.#nextDueMs <= clock.nowMs() && this.#outbox.hasRoom) {
       const page: FlowRecord[] = [];
       this.#releasedDueMs = this.#nextDueMs;
       for (const line of this.#lines.values()) this.#take(line, clock.nowMs(), page);
       if (page.length === 0) break;
-      await path.openDelayed(page).catch(() => dispatch({ kind: 'events-lost' }));
+      await dataThread.openDelayed(page).catch(() => dispatch({ kind: 'events-lost' }));
     }
     this.#releasedDueMs = Number.POSITIVE_INFINITY;
     this.#alarm.set(Math.max(this.#nextDueMs, clock.nowMs() + 1));

@@ -104,7 +104,7 @@ export class Heartbeat {
     this.#alarm.stop();
   }
 
-  /** The data path gathers events, so capture may not know the newest flows yet. */
+  /** The data thread gathers events, so capture may not know the newest flows yet. */
   async #readEvents(): Promise<void> {
     if (this.#isReading) return;
     const { clock, kernel, capture, appliedIndex } = this.#context;

@@ -12,8 +12,8 @@ import { copyOfFlow, withTimeout } from '../flows/packed-flows.ts';
 import { isClosedTcp, isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isInjectable } from '../kernel/refused-attributes.ts';
 import type { ArrivalQueue, ReplyQueue } from '../ports.ts';
-import type { PathContext } from './context.ts';
-import { PathEvent, withheld } from './messages/channel.ts';
+import type { DataContext } from './context.ts';
+import { DataEvent, withheld } from './messages/channel.ts';
 import { MessageFlag, MessageKind, recordsMax, Verdict } from './messages/peer-message.ts';
 import { RecordReader, RecordWriter } from './messages/record-list.ts';
 import { type Held, PacketGate } from './packet-gate.ts';
@@ -58,7 +58,7 @@ const handshakeMs = 1_000;
  * flow. It gives the flow a generation, and releases the packet when the kernels have that. This needs neither the log nor an active node.
  */
 export class Arrivals {
-  readonly #context: PathContext;
+  readonly #context: DataContext;
   readonly #peers: Peers;
   readonly #write: WriteCopies;
   readonly #gates: PacketGate[] = [];
@@ -66,7 +66,7 @@ export class Arrivals {
   readonly #reader = new RecordReader();
   readonly #probe = new FlowKeyProbe();
 
-  constructor(context: PathContext, peers: Peers, write: WriteCopies) {
+  constructor(context: DataContext, peers: Peers, write: WriteCopies) {
     this.#context = context;
     this.#peers = peers;
     this.#write = write;
@@ -226,7 +226,7 @@ export class Arrivals {
       this.#writer.add(replied, generations.next(known?.generation));
       if (node !== options.node) feed.counts.asymmetricFetched += 1;
       // The reply will cause no event.
-      feed.add(PathEvent.update, replied, withheld);
+      feed.add(DataEvent.update, replied, withheld);
     }
     this.#peers.request(
       [...awaited],

@@ -1,50 +1,50 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
 import type { KernelTable, KernelView, LookupBy, OnFound } from '../ports.ts';
-import type { PathPorts } from './context.ts';
-import { DataPath } from './data-loop.ts';
+import type { DataPorts } from './context.ts';
+import { DataLoop } from './data-loop.ts';
 import {
+  type DataChannel,
+  type DataRequest,
+  type DataResult,
   eventsPerReceipt,
-  type FromPath,
-  type PathChannel,
-  type PathRequest,
-  type PathResult,
-  type ToPath,
+  type FromDataThread,
+  type ToDataThread,
 } from './messages/channel.ts';
 import { RecordReader, RecordWriter } from './messages/record-list.ts';
 
-export type PathNews = Exclude<FromPath, { kind: 'done' }>;
+export type DataNews = Exclude<FromDataThread, { kind: 'done' }>;
 
-/** The data path serves the other firewalls between two requests. */
+/** The data thread serves the other firewalls between two requests. */
 const lookupsPerRequest = 250;
 
-/** A data path in the node's own thread. */
-export function localChannel(ports: Omit<PathPorts, 'post'>): PathChannel {
-  let listener = (_: FromPath): void => {};
-  const path = new DataPath({ ...ports, post: (message) => listener(message) });
+/** A data thread in the node's own thread. */
+export function localChannel(ports: Omit<DataPorts, 'post'>): DataChannel {
+  let listener = (_: FromDataThread): void => {};
+  const loop = new DataLoop({ ...ports, post: (message) => listener(message) });
   return {
-    post: (message) => path.onMessage(message),
+    post: (message) => loop.onMessage(message),
     listen: (it) => {
       listener = it;
     },
   };
 }
 
-/** The node's side of its data path. Requests and commits reach it in order. */
-export class PathClient {
-  readonly #channel: PathChannel;
-  readonly #waiting = new Map<number, (result: PathResult | Error) => void>();
+/** The node's side of its data thread. Requests and commits reach it in order. */
+export class DataThreadClient {
+  readonly #channel: DataChannel;
+  readonly #waiting = new Map<number, (result: DataResult | Error) => void>();
   readonly #keys = new RecordWriter();
   readonly #reader = new RecordReader();
   /** Those from before the start; null after it. */
-  #early: ToPath[] | null = [];
+  #early: ToDataThread[] | null = [];
   #lastId = 0;
   #events = 0;
 
-  constructor(channel: PathChannel) {
+  constructor(channel: DataChannel) {
     this.#channel = channel;
   }
 
-  async start(start: PathRequest, onNews: (news: PathNews) => void): Promise<void> {
+  async start(start: DataRequest, onNews: (news: DataNews) => void): Promise<void> {
     const early = this.#early ?? [];
     this.#early = null;
     this.#channel.listen((message) => {
@@ -58,7 +58,7 @@ export class PathClient {
     await started;
   }
 
-  post(message: ToPath): void {
+  post(message: ToDataThread): void {
     if (this.#early === null) this.#channel.post(message);
     else if (message.kind !== 'commit' && message.kind !== 'restored') this.#early.push(message);
   }
@@ -74,7 +74,7 @@ export class PathClient {
     await this.write(this.#keys);
   }
 
-  /** @param event `PathEvent.expected` or `unexpected`. @returns their errnos */
+  /** @param event `DataEvent.expected` or `unexpected`. @returns their errnos */
   expect(event: number, expectations: readonly ExpectationFields[]): Promise<Int32Array> {
     for (const it of expectations) this.#keys.addExpectation(it, event);
     return this.#request({ kind: 'expect', records: this.#keys.take() }) as Promise<Int32Array>;
@@ -91,7 +91,7 @@ export class PathClient {
     this.post({ kind: 'watch', isOn });
   }
 
-  /** The kernel as the node's parts use it: the table is read directly, and all else goes through the data path. */
+  /** The kernel as the node's parts use it: the table is read directly, and all else goes through the data thread. */
   kernelOver(table: KernelTable): KernelView {
     return {
       hurry: () => this.post({ kind: 'hurry' }),
@@ -123,7 +123,7 @@ export class PathClient {
     }
   }
 
-  #request(request: PathRequest, read?: (result: PathResult) => void): Promise<PathResult> {
+  #request(request: DataRequest, read?: (result: DataResult) => void): Promise<DataResult> {
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
       this.#waiting.set(id, (result) => {

@@ -10,8 +10,8 @@ import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import { isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { BatchNotes } from '../log/batch-notes.ts';
-import type { PathContext } from './context.ts';
-import { type Commit, PathEvent } from './messages/channel.ts';
+import type { DataContext } from './context.ts';
+import { type Commit, DataEvent } from './messages/channel.ts';
 import { Verdict } from './messages/peer-message.ts';
 import { hasStatusOf, isRevised, phaseOf } from './records/merge.ts';
 import type { Pending } from './records/pending-records.ts';
@@ -23,7 +23,7 @@ const lingerMs = 2_000;
 
 /** Merges the log's operations into the pending records, and remembers enough of them to recognize an outdated record. */
 export class Commits {
-  readonly #context: PathContext;
+  readonly #context: DataContext;
   readonly #reader = new OperationReader();
   readonly #key = new FlowKeyProbe();
   /** By the hash of the key. One array makes it one cache miss. */
@@ -33,7 +33,7 @@ export class Commits {
   #firstIndex = 0;
   #newestGeneration = 0;
 
-  constructor(context: PathContext) {
+  constructor(context: DataContext) {
     const buckets = context.setup.cacheSizes.commits;
     this.#context = context;
     this.#buckets = new Float64Array(bucketNumbers * buckets);
@@ -115,7 +115,7 @@ export class Commits {
       else if (known !== undefined && known.generation <= generation)
         this.#onCreate(known, reader.fields, generation);
       if (known === undefined || known.isRemoved || known.entry === 'missing')
-        feed.add(PathEvent.ended, reader.fields, generation);
+        feed.add(DataEvent.ended, reader.fields, generation);
       if (known?.isCovered && known.generation === generation) known.dueMs = nowMs;
     }
   }

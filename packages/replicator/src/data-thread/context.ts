@@ -10,15 +10,15 @@ import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
 import { WaitingList } from '../waiting-list.ts';
 import { ClosedTuples } from './closed-tuples.ts';
-import type { FromPath, GroupSettings, KeyChange, PathSettings } from './messages/channel.ts';
+import type { DataSettings, FromDataThread, GroupSettings, KeyChange } from './messages/channel.ts';
 import { NewEntries } from './new-entries.ts';
 import { NodeFeed } from './node-feed.ts';
 import type { Role } from './planner/plan-facts.ts';
 import { GenerationClock } from './records/generation-clock.ts';
 import { PendingRecords } from './records/pending-records.ts';
-import type { PathSetup } from './setup.ts';
+import type { DataSetup } from './setup.ts';
 
-export interface PathPorts {
+export interface DataPorts {
   readonly kernel: Pick<
     Kernel,
     'listen' | 'hurry' | 'caughtUp' | 'newBatch' | 'execute' | 'lookup' | 'count' | 'countMax'
@@ -31,7 +31,7 @@ export interface PathPorts {
   readonly challengeQueue?: ArrivalQueue | null;
   /** @returns false if there is no link; the message then goes through the node */
   readonly sendToPeer?: (to: string, bytes: Uint8Array) => boolean;
-  readonly post: (message: FromPath) => void;
+  readonly post: (message: FromDataThread) => void;
 }
 
 type OnEntry = (entry: FlowFields, group: number, position: number) => void;
@@ -42,14 +42,14 @@ const idle: GroupSettings = {
   ...{ isMaster: false, forwards: false, isTableFull: false },
 };
 
-/** The state that the parts of the data path share. */
-export class PathContext {
+/** The state that the parts of the data thread share. */
+export class DataContext {
   readonly options: ReplicatorOptions;
   /** Without the means to write, which only `FlowBatch` has. */
-  readonly ports: Omit<PathPorts, 'kernel'> & {
-    readonly kernel: Omit<PathPorts['kernel'], 'newBatch' | 'execute'>;
+  readonly ports: Omit<DataPorts, 'kernel'> & {
+    readonly kernel: Omit<DataPorts['kernel'], 'newBatch' | 'execute'>;
   };
-  readonly setup: PathSetup;
+  readonly setup: DataSetup;
   readonly domains: readonly Domain[];
   readonly admission: Admission;
   readonly hold: Hold;
@@ -61,7 +61,7 @@ export class PathContext {
   /** The reply tuples that two flows have just had. The server may still answer both, so their packets are dropped. */
   readonly clashed: WaitingList<null>;
   deadlineMs: number;
-  settings: PathSettings;
+  settings: DataSettings;
   /** The last log entry that the pending records reflect. */
   index = 0;
   /** The event socket overruns. */
@@ -74,7 +74,7 @@ export class PathContext {
   /** A copy of the node's `RevokedKeys`. */
   readonly #revoked = new Set<string>();
 
-  constructor(options: ReplicatorOptions, ports: PathPorts, setup: PathSetup) {
+  constructor(options: ReplicatorOptions, ports: DataPorts, setup: DataSetup) {
     const { replication = replicationDefaults, groups } = options;
     this.options = options;
     this.ports = ports;
@@ -104,7 +104,7 @@ export class PathContext {
     };
   }
 
-  setSettings(settings: PathSettings): void {
+  setSettings(settings: DataSettings): void {
     for (const [at, { hasTenure }] of this.settings.groups.entries())
       if (!hasTenure) this.#tenureSinceMs[at] = this.ports.clock.nowMs();
     this.feed.young.releaseAll();

@@ -1,22 +1,22 @@
 import { TcpState } from '@raftwall/netlink/constants';
-import { PathContext, type PathPorts } from './context.ts';
+import { DataContext, type DataPorts } from './context.ts';
 import { FlowBatch } from './flow-batch.ts';
 import {
+  DataEvent,
+  type DataRequest,
+  type DataResult,
+  type DataSettings,
   type GroupSettings,
-  PathEvent,
-  type PathRequest,
-  type PathResult,
-  type PathSettings,
-  type ToPath,
+  type ToDataThread,
 } from './messages/channel.ts';
 import { flowsOf } from './messages/record-list.ts';
 import { Rounds } from './rounds.ts';
-import { defaultSetup, type PathSetup } from './setup.ts';
+import { type DataSetup, defaultSetup } from './setup.ts';
 
-export type { FromPath, PathChannel } from './messages/channel.ts';
+export type { DataChannel, FromDataThread } from './messages/channel.ts';
 export { RecordReader, RecordWriter } from './messages/record-list.ts';
 export { Reason } from './planner/plan-facts.ts';
-export type { PathPorts, ToPath };
+export type { DataPorts, ToDataThread };
 
 /** The traffic is about to move, and its last events must be in the log first. */
 const hurryMs = 5_000;
@@ -25,12 +25,12 @@ const hurryMs = 5_000;
  * The way of a flow from kernel to kernel (docs/internals/data-thread.md). It shares no memory with its node and does no I/O of its own, so
  * it can run in another thread.
  */
-export class DataPath {
-  protected readonly setup: PathSetup = defaultSetup;
-  readonly #ports: PathPorts;
+export class DataLoop {
+  protected readonly setup: DataSetup = defaultSetup;
+  readonly #ports: DataPorts;
   #rounds: Rounds | null = null;
 
-  constructor(ports: PathPorts) {
+  constructor(ports: DataPorts) {
     this.#ports = ports;
   }
 
@@ -39,10 +39,10 @@ export class DataPath {
   }
 
   /** The first message must be `start`. */
-  onMessage(message: ToPath): void {
+  onMessage(message: ToDataThread): void {
     if (message.kind === 'start')
       this.#rounds = new Rounds(
-        new PathContext(message.options, this.#ports, this.setup),
+        new DataContext(message.options, this.#ports, this.setup),
         new FlowBatch(this.#ports.kernel),
       );
     const rounds = this.#rounds!;
@@ -87,7 +87,7 @@ export class DataPath {
         rounds.stop();
         break;
       default: {
-        const done = (result: PathResult | Error): void =>
+        const done = (result: DataResult | Error): void =>
           feed.post({ kind: 'done', id: message.id, result });
         const run = (): Promise<void> => serve(rounds, message).then(done, done);
         if (message.kind === 'start') void run();
@@ -97,7 +97,7 @@ export class DataPath {
   }
 }
 
-async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> {
+async function serve(rounds: Rounds, request: DataRequest): Promise<DataResult> {
   if (request.kind === 'write') return await rounds.write(request.records, request.outageSeconds);
   if (request.kind === 'expect') return await rounds.expect(request.records);
   if (request.kind === 'lookup') return await rounds.lookUp(request.records, request.by);
@@ -109,13 +109,13 @@ async function serve(rounds: Rounds, request: PathRequest): Promise<PathResult> 
   return null;
 }
 
-function watch(context: PathContext, isOn: boolean): void {
+function watch(context: DataContext, isOn: boolean): void {
   const { records, feed } = context;
   feed.isWatched = isOn;
   if (!isOn) return;
   records.forEach((record) => {
     if (!record.isCovered && record.entry === 'present')
-      feed.add(PathEvent.ahead, records.read(record));
+      feed.add(DataEvent.ahead, records.read(record));
   });
   feed.expedite();
 }
@@ -125,7 +125,7 @@ function hasTrafficLeft(was: GroupSettings, is: GroupSettings): boolean {
   return was.mode === 'active' && (is.mode !== 'active' || (was.isMaster && !is.isMaster));
 }
 
-function follow(rounds: Rounds, settings: PathSettings): void {
+function follow(rounds: Rounds, settings: DataSettings): void {
   const { context, peers } = rounds;
   const before = context.settings;
   context.setSettings(settings);

@@ -3,7 +3,7 @@ import { isInactive, isPermanent } from '../flows/expectation-difference.ts';
 import { markOf, nameByReply } from '../flows/flow-place.ts';
 import { markReset } from '../flows/tcp-tracking.ts';
 import type { Kernel, KernelBatch } from '../ports.ts';
-import { PathEvent } from './messages/channel.ts';
+import { DataEvent } from './messages/channel.ts';
 import { RecordReader } from './messages/record-list.ts';
 import type { Command } from './planner/plan.ts';
 import { Reason } from './planner/plan-facts.ts';
@@ -74,11 +74,11 @@ export class FlowBatch {
     batch.reset();
     for (const reader = new RecordReader().reset(records); reader.next(); ) {
       const { expectation, tag } = reader;
-      const isActive = tag === PathEvent.expected && !isInactive(expectation);
+      const isActive = tag === DataEvent.expected && !isInactive(expectation);
       // The kernel may have its inactive form, and no request changes flags.
       if (isActive && isPermanent(expectation)) batch.unexpect(expectation);
       positions.push(batch.count);
-      if (tag === PathEvent.expected) batch.expect(expectation);
+      if (tag === DataEvent.expected) batch.expect(expectation);
       else batch.unexpect(expectation);
       // A create gives it the whole timeout of its class.
       if (isActive) batch.limitExpectation(expectation);

@@ -7,10 +7,10 @@ import { Room } from '../kernel/capacity.ts';
 import { namesOfRefused, refusedAttributes } from '../kernel/refused-attributes.ts';
 import { Errno, KernelEventKind } from '../ports.ts';
 import { readEvents } from '../tasks.ts';
-import type { PathContext } from './context.ts';
+import type { DataContext } from './context.ts';
 import type { FlowBatch } from './flow-batch.ts';
 import type { LocalEvents } from './local-events.ts';
-import { PathEvent } from './messages/channel.ts';
+import { DataEvent } from './messages/channel.ts';
 import { recordsMax, Verdict } from './messages/peer-message.ts';
 import { RecordReader, RecordWriter } from './messages/record-list.ts';
 import { type Command, plan } from './planner/plan.ts';
@@ -34,7 +34,7 @@ const surprises: ReadonlySet<number> = new Set([Errno.eexist, Errno.enoent, Errn
 export class KernelWriter {
   /** The last turn has ended before all records were written. */
   hasBacklog = false;
-  readonly #context: PathContext;
+  readonly #context: DataContext;
   readonly #batch: FlowBatch;
   readonly #local: LocalEvents;
   readonly #reader = new RecordReader();
@@ -47,7 +47,7 @@ export class KernelWriter {
   #destroyed: Set<number> | null = null;
   readonly #room: Room;
 
-  constructor(context: PathContext, batch: FlowBatch, local: LocalEvents) {
+  constructor(context: DataContext, batch: FlowBatch, local: LocalEvents) {
     this.#context = context;
     this.#batch = batch;
     this.#local = local;
@@ -258,7 +258,7 @@ export class KernelWriter {
 
   #report(write: Write, { reports, seconds }: Command): void {
     if (reports === 'next')
-      this.#local.open(write.same!, write.group, PathEvent.found, 1_000 * seconds);
+      this.#local.open(write.same!, write.group, DataEvent.found, 1_000 * seconds);
     // A former MASTER may have more flows to hand over than there can be records. The next resync finds the rest.
     else if (write.reason === Reason.extra && this.#context.records.size > pendingMax / 2)
       write.verdict = Verdict.later;
@@ -269,7 +269,7 @@ export class KernelWriter {
     if (record?.entry === 'present') record.entry = 'deleted';
     this.#context.newEntries.delete(hash);
     this.#watched.add(hash);
-    this.#context.feed.add(PathEvent.displaced, other!);
+    this.#context.feed.add(DataEvent.displaced, other!);
   }
 
   /** The last batch may have harmed the entries that had an event. Their records are written again, and so is a handshake without one. */

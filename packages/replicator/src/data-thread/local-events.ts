@@ -12,9 +12,9 @@ import {
 } from '../flows/tcp-tracking.ts';
 import { isSuspectDestroy } from '../kernel/entry-timeouts.ts';
 import { KernelEventKind } from '../ports.ts';
-import type { PathContext } from './context.ts';
+import type { DataContext } from './context.ts';
 import type { FreezeWatch } from './freeze-watch.ts';
-import { PathEvent, withheld } from './messages/channel.ts';
+import { DataEvent, withheld } from './messages/channel.ts';
 import { repeatMs } from './messages/peer-message.ts';
 import { Note } from './new-entries.ts';
 import { isRevised, phaseOf } from './records/merge.ts';
@@ -32,14 +32,14 @@ export type EventObserver = (key: FlowKeyProbe, kind: number, entry: FlowFields)
 
 /** Turns this kernel's events into pending records, gives each new connection its generation, and passes the events on to the node. */
 export class LocalEvents {
-  readonly #context: PathContext;
+  readonly #context: DataContext;
   readonly #reports: Reports;
   readonly #freeze: FreezeWatch;
   readonly #observe: EventObserver;
   readonly #key = new FlowKeyProbe();
   #partial: Pending[] = [];
 
-  constructor(context: PathContext, reports: Reports, freeze: FreezeWatch, observe: EventObserver) {
+  constructor(context: DataContext, reports: Reports, freeze: FreezeWatch, observe: EventObserver) {
     this.#context = context;
     this.#reports = reports;
     this.#freeze = freeze;
@@ -77,7 +77,7 @@ export class LocalEvents {
   }
 
   /** A whole entry of a new connection that no event has shown. */
-  open(entry: FlowFields, group: number, event: number = PathEvent.found, ageMs = 0): Pending {
+  open(entry: FlowFields, group: number, event: number = DataEvent.found, ageMs = 0): Pending {
     const known = this.#context.records.find(this.#key.set(entry));
     const record = this.#open(known, entry, group, ageMs);
     this.#context.feed.add(event, entry, record.generation);
@@ -93,8 +93,8 @@ export class LocalEvents {
       if (!context.admission.isAdmitted(entry) || isClosedTcp(entry)) return;
       if (context.records.find(this.#key.set(entry))?.entry === 'present') return;
       // Capture counts the flows that a full table refuses.
-      if (context.role(group).isTableFull) context.feed.add(PathEvent.found, entry);
-      else this.open(entry, group, PathEvent.found, context.hold.idleMs(entry));
+      if (context.role(group).isTableFull) context.feed.add(DataEvent.found, entry);
+      else this.open(entry, group, DataEvent.found, context.hold.idleMs(entry));
     });
   }
 
@@ -128,7 +128,7 @@ export class LocalEvents {
       mergeFlow(flow, records.read(record));
       records.store(record, flow);
       record.entry = 'present';
-      feed.add(PathEvent.found, flow, record.generation);
+      feed.add(DataEvent.found, flow, record.generation);
       this.#publish(record, !isClosedTcp(flow));
     };
     feed.counts.lookups += flows.length;

@@ -1,14 +1,19 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
 import type { Clock } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
-import { eventsPerReceipt, type FromPath, PathCounts, portIdFactor } from './messages/channel.ts';
+import {
+  DataCounts,
+  eventsPerReceipt,
+  type FromDataThread,
+  portIdFactor,
+} from './messages/channel.ts';
 import { RecordWriter } from './messages/record-list.ts';
 import type { PendingRecords } from './records/pending-records.ts';
 import { YoungConnections } from './young-connections.ts';
 
 interface FeedPorts {
   readonly clock: Clock;
-  readonly post: (message: FromPath) => void;
+  readonly post: (message: FromDataThread) => void;
 }
 
 /** Waking another thread costs more than a hundred events do. */
@@ -19,7 +24,7 @@ const unreadMax = 16 * eventsPerReceipt;
 
 /** Passes events and counts to the node, in order with all other messages. */
 export class NodeFeed {
-  counts = new PathCounts();
+  counts = new DataCounts();
   /** Whether a dump is being compared with the table. */
   isWatched = false;
   hasUnreported = false;
@@ -55,7 +60,7 @@ export class NodeFeed {
     this.#flushIfFull();
   }
 
-  /** An event of the data path itself. It may concern any young connection. */
+  /** An event of the data thread itself. It may concern any young connection. */
   add(kind: number, flow: FlowFields, value = 0): void {
     this.young.releaseAll();
     this.#records.add(flow, kind, value);
@@ -96,7 +101,7 @@ export class NodeFeed {
     this.post({ kind: 'overrun', times });
   }
 
-  post(message: FromPath): void {
+  post(message: FromDataThread): void {
     this.young.releaseAll();
     if (this.#records.count > 0) this.flush();
     this.#ports.post(message);
@@ -120,7 +125,7 @@ export class NodeFeed {
     }
     this.#unread += 1;
     const [{ counts, hasUnreported }, isUrgent] = [this, this.#isUrgent];
-    this.counts = new PathCounts();
+    this.counts = new DataCounts();
     this.#isUrgent = false;
     this.#sentAtMs = this.#ports.clock.nowMs();
     const records = this.#records.take();

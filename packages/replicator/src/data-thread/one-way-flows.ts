@@ -3,7 +3,7 @@ import { handshakeProtocols } from '../flows/admission.ts';
 import { natStatus } from '../flows/flow-place.ts';
 import { KeyQueue } from '../flows/key-queue.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
-import type { PathContext } from './context.ts';
+import type { DataContext } from './context.ts';
 import type { LocalEvents } from './local-events.ts';
 
 /** The flows that began together. */
@@ -24,13 +24,13 @@ const movedSecondsMin = 1.5;
 
 /** Finds the streams that nobody answers, such as syslog. Their later packets cause no event, but renew the timeout. A flood's do not. */
 export class OneWayFlows {
-  readonly #context: PathContext;
+  readonly #context: DataContext;
   readonly #local: LocalEvents;
   readonly #key = new FlowKeyProbe();
   /** For each age, oldest first. */
   readonly #lines = agesMs.map((): Cohort[] => []);
 
-  constructor(context: PathContext, local: LocalEvents) {
+  constructor(context: DataContext, local: LocalEvents) {
     this.#context = context;
     this.#local = local;
   }

@@ -5,8 +5,8 @@ import { isInjectable } from '../kernel/refused-attributes.ts';
 import { copiedWindowMs } from '../options.ts';
 import { Alarm } from '../tasks.ts';
 import type { Commits } from './commits.ts';
-import type { PathContext } from './context.ts';
-import { MessageFlag, type PathMessage, recordsMax, Verdict } from './messages/peer-message.ts';
+import type { DataContext } from './context.ts';
+import { type DataMessage, MessageFlag, recordsMax, Verdict } from './messages/peer-message.ts';
 import { RecordReader } from './messages/record-list.ts';
 import type { Peers } from './peers.ts';
 import type { Pending } from './records/pending-records.ts';
@@ -20,13 +20,13 @@ type Outcome = Pending | number;
 /** Merges the other firewalls' records into the pending ones. */
 export class PeerRecords {
   readonly alarm: Alarm;
-  readonly #context: PathContext;
+  readonly #context: DataContext;
   readonly #commits: Commits;
   readonly #peers: Peers;
   readonly #reader = new RecordReader();
   readonly #key = new FlowKeyProbe();
   #unanswered: {
-    readonly message: PathMessage;
+    readonly message: DataMessage;
     readonly outcomes: readonly Outcome[];
     readonly groups: readonly number[];
     readonly dueMs: number;
@@ -34,7 +34,7 @@ export class PeerRecords {
   #isUrged = false;
   #urgedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: PathContext, commits: Commits, peers: Peers) {
+  constructor(context: DataContext, commits: Commits, peers: Peers) {
     this.#context = context;
     this.#commits = commits;
     this.#peers = peers;
@@ -42,7 +42,7 @@ export class PeerRecords {
   }
 
   /** Call it after this kernel's events are read: they may be of a connection that a record replaces. @throws {FlowCodecError} */
-  onState(message: PathMessage): void {
+  onState(message: DataMessage): void {
     const [outcomes, groups]: [Outcome[], number[]] = [[], []];
     const reader = this.#reader.reset(message.body);
     while (outcomes.length < recordsMax && reader.next()) {
@@ -93,7 +93,7 @@ export class PeerRecords {
   }
 
   #take(
-    message: PathMessage,
+    message: DataMessage,
     { flow, tag, value: revision }: RecordReader,
     group: number,
   ): Outcome {
@@ -152,13 +152,13 @@ export class PeerRecords {
     return generations.ageMs(-tag) < this.#context.tenureMs(group);
   }
 
-  #hasWaited({ clock }: PathMessage): boolean {
+  #hasWaited({ clock }: DataMessage): boolean {
     return this.#context.generations.ageMs(clock) >= repeatMs;
   }
 
   /** @returns null if the sender has yet to apply a commit of the key, or this node has */
   #generationOf(
-    { index }: PathMessage,
+    { index }: DataMessage,
     known: Pending | undefined,
     flow: FlowFields,
     tag: number,

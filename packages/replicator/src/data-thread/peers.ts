@@ -1,15 +1,15 @@
-import type { PathContext } from './context.ts';
+import type { DataContext } from './context.ts';
 import {
-  encodePathMessage,
+  type DataMessage,
+  encodeDataMessage,
   MessageFlag,
   MessageKind,
-  type PathMessage,
 } from './messages/peer-message.ts';
 import { RecordWriter } from './messages/record-list.ts';
 import type { Pending } from './records/pending-records.ts';
 
 /** `answer` is null if the request could not be sent. */
-export type OnAnswer = (from: string, answer: PathMessage | null) => void;
+export type OnAnswer = (from: string, answer: DataMessage | null) => void;
 
 type Body = RecordWriter | Uint8Array;
 
@@ -18,7 +18,7 @@ const requestsMax = 4_096;
 
 /** Sends messages to the firewalls, this one included, and matches their answers. */
 export class Peers {
-  readonly #context: PathContext;
+  readonly #context: DataContext;
   readonly #toSelf: (bytes: Uint8Array) => void;
   readonly #writer = new RecordWriter();
   readonly #linked = new Set<string>();
@@ -27,7 +27,7 @@ export class Peers {
   /** An answer to an earlier run of this daemon must not match. */
   #lastId: number;
 
-  constructor(context: PathContext, toSelf: (bytes: Uint8Array) => void) {
+  constructor(context: DataContext, toSelf: (bytes: Uint8Array) => void) {
     this.#context = context;
     this.#toSelf = toSelf;
     this.#lastId = Math.floor(context.setup.random() * 2 ** 30);
@@ -56,7 +56,7 @@ export class Peers {
     for (const peer of to) this.#send(peer, bytes, id);
   }
 
-  answer({ from, id }: PathMessage, body: Body): void {
+  answer({ from, id }: DataMessage, body: Body): void {
     const flags = this.#context.settings.isInSync ? MessageFlag.inSync : 0;
     this.#send(from, this.#encode(MessageKind.answer, flags, id, body), 0);
   }
@@ -66,7 +66,7 @@ export class Peers {
     return this.#answeredAtMs.get(id) ?? Number.NEGATIVE_INFINITY;
   }
 
-  onAnswer(id: number, from: string, answer: PathMessage | null): void {
+  onAnswer(id: number, from: string, answer: DataMessage | null): void {
     const request = this.#requests.get(id);
     if (request === undefined) return;
     if (answer !== null) this.#answeredAtMs.set(from, this.#context.nowMs);
@@ -85,7 +85,7 @@ export class Peers {
 
   #encode(kind: number, flags: number, id: number, body: Body): Uint8Array {
     const { options, generations, index } = this.#context;
-    return encodePathMessage(
+    return encodeDataMessage(
       { kind, flags, id, from: options.node, clock: generations.now, index },
       body,
     );

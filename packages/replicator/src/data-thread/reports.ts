@@ -1,6 +1,6 @@
 import { TcpState } from '@raftwall/netlink/constants';
-import type { PathContext } from './context.ts';
-import { PathEvent } from './messages/channel.ts';
+import type { DataContext } from './context.ts';
+import { DataEvent } from './messages/channel.ts';
 import { recordsMax, repeatMs, Verdict } from './messages/peer-message.ts';
 import type { Peers } from './peers.ts';
 import { type Pending, pendingMax } from './records/pending-records.ts';
@@ -21,11 +21,11 @@ const gatherMs = 25;
 export class Reports {
   /** The active node's closes and marks, or a steering owner's closes. The first after a silence leaves at once. */
   readonly gathered = new Set<Pending>();
-  readonly #context: PathContext;
+  readonly #context: DataContext;
   readonly #peers: Peers;
   #gatheredDueMs = 0;
 
-  constructor(context: PathContext, peers: Peers) {
+  constructor(context: DataContext, peers: Peers) {
     this.#context = context;
     this.#peers = peers;
   }
@@ -96,7 +96,7 @@ export class Reports {
   /** The record will not be committed. @param verdict if its entry is in the way of a committed flow */
   drop(record: Pending, verdict = 0): void {
     const { records, feed } = this.#context;
-    if (record.entry !== 'deleted') feed.add(PathEvent.dropped, records.read(record), verdict);
+    if (record.entry !== 'deleted') feed.add(DataEvent.dropped, records.read(record), verdict);
     records.remove(record);
   }
 
@@ -107,8 +107,8 @@ export class Reports {
     else {
       // No commit will delete this copy, and a failover would bring the connection back.
       if (!record.isLocal && index <= this.#context.index)
-        feed.add(PathEvent.ended, records.read(record), record.generation);
-      feed.add(PathEvent.dropped, records.read(record));
+        feed.add(DataEvent.ended, records.read(record), record.generation);
+      feed.add(DataEvent.dropped, records.read(record));
       [record.entry, record.isCovered, record.dueMs] = ['missing', true, nowMs + refusedMs];
     }
   }

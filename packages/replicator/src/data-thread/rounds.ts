@@ -10,16 +10,16 @@ import { type KernelEventCursor, KernelEventKind, type LookupBy } from '../ports
 import { Alarm, pause, readEvents } from '../tasks.ts';
 import { Arrivals } from './arrivals.ts';
 import { Commits } from './commits.ts';
-import type { PathContext } from './context.ts';
+import type { DataContext } from './context.ts';
 import type { FlowBatch } from './flow-batch.ts';
 import { FreezeWatch } from './freeze-watch.ts';
 import { KernelWriter } from './kernel-writer.ts';
 import { LocalEvents } from './local-events.ts';
-import { PathEvent } from './messages/channel.ts';
+import { DataEvent } from './messages/channel.ts';
 import {
-  decodePathMessage,
+  type DataMessage,
+  decodeDataMessage,
   MessageKind,
-  type PathMessage,
   repeatMs,
 } from './messages/peer-message.ts';
 import { flowsOf, RecordWriter } from './messages/record-list.ts';
@@ -37,11 +37,11 @@ const tasksMax = 4_096;
 const ownerGapMs = 5;
 
 /**
- * The data path's parts, and the order of their work. A round reads the kernel's events, runs the waiting tasks, writes the kernel, and
+ * The data thread's parts, and the order of their work. A round reads the kernel's events, runs the waiting tasks, writes the kernel, and
  * answers. Only one round runs at a time, so that packets are the only thing that it can race with.
  */
 export class Rounds {
-  readonly context: PathContext;
+  readonly context: DataContext;
   readonly peers: Peers;
   readonly commits: Commits;
   readonly local: LocalEvents;
@@ -62,7 +62,7 @@ export class Rounds {
   #isRunning = false;
   #isStopped = false;
 
-  constructor(context: PathContext, batch: FlowBatch) {
+  constructor(context: DataContext, batch: FlowBatch) {
     const { replyQueue, clock } = context.ports;
     this.context = context;
     this.#batch = batch;
@@ -134,7 +134,7 @@ export class Rounds {
 
   onPeerMessage(bytes: Uint8Array): void {
     void this.#start(() => {
-      const message = decodePathMessage(bytes);
+      const message = decodeDataMessage(bytes);
       if (message.kind === MessageKind.answer && message.from !== this.context.options.node)
         this.#onAnswer(message);
       else if (this.#tasks.length >= tasksMax) this.context.feed.counts.earlyCopiesSkipped += 1;
@@ -143,7 +143,7 @@ export class Rounds {
   }
 
   /** Packets wait for it, and it changes no entry. So it needs no round. */
-  #onAnswer(answer: PathMessage): void {
+  #onAnswer(answer: DataMessage): void {
     const { context } = this;
     context.nowMs = context.ports.clock.nowMs();
     context.generations.observe(answer.clock);
@@ -189,7 +189,7 @@ export class Rounds {
     return this.#found.take();
   }
 
-  #onMessage(message: PathMessage): Promise<void> | undefined {
+  #onMessage(message: DataMessage): Promise<void> | undefined {
     const { kind, id, from, clock, body } = message;
     this.context.generations.observe(clock);
     if (kind === MessageKind.state) this.peerRecords.onState(message);
@@ -213,7 +213,7 @@ export class Rounds {
   #onExpectation(kind: number, expectation: ExpectationFields): void {
     const { feed, settings } = this.context;
     const isGone = kind === KernelEventKind.destroy;
-    feed.addExpectation(isGone ? PathEvent.unexpected : PathEvent.expected, expectation);
+    feed.addExpectation(isGone ? DataEvent.unexpected : DataEvent.expected, expectation);
     const forwards = settings.groups.some((it) => it.forwards);
     if (isGone || !forwards || this.#tasks.length >= tasksMax) return;
     const master = new FlowRecord();

@@ -1,4 +1,4 @@
-/** The places in each of the data path's hash tables; powers of two. */
+/** The places in each of the data thread's hash tables; powers of two. */
 export interface CacheSizes {
   readonly commits: number;
   readonly newEntries: number;
@@ -6,13 +6,13 @@ export interface CacheSizes {
 }
 
 /** What the simulator draws from its seed. */
-export interface PathSetup {
+export interface DataSetup {
   readonly cacheSizes: CacheSizes;
   /** Uniform in [0, 1). */
   readonly random: () => number;
 }
 
-export const defaultSetup: PathSetup = {
+export const defaultSetup: DataSetup = {
   cacheSizes: { commits: 1 << 17, newEntries: 1 << 18, pendingRecords: 1 << 15 },
   random: Math.random,
 };

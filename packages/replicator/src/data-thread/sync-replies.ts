@@ -5,9 +5,9 @@ import { isClosingTcp } from '../flows/flow-progress.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
 import type { ReplyQueue } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
-import type { PathContext } from './context.ts';
+import type { DataContext } from './context.ts';
 import type { LocalEvents } from './local-events.ts';
-import { PathEvent, releaseReasons } from './messages/channel.ts';
+import { DataEvent, releaseReasons } from './messages/channel.ts';
 import { recordsMax, Verdict } from './messages/peer-message.ts';
 import { type Held, PacketGate } from './packet-gate.ts';
 import type { Peers } from './peers.ts';
@@ -38,7 +38,7 @@ const zonesRemembered = 65_536;
  */
 export class SyncReplies {
   readonly gate: PacketGate;
-  readonly #context: PathContext;
+  readonly #context: DataContext;
   readonly #local: LocalEvents;
   readonly #peers: Peers;
   readonly #alarm: Alarm;
@@ -50,7 +50,7 @@ export class SyncReplies {
   /** For one look-up at a time. */
   readonly #keys: FlowRecord[] = [];
 
-  constructor(context: PathContext, queue: ReplyQueue, local: LocalEvents, peers: Peers) {
+  constructor(context: DataContext, queue: ReplyQueue, local: LocalEvents, peers: Peers) {
     const { clock } = context.ports;
     this.#context = context;
     this.#local = local;
@@ -140,11 +140,11 @@ export class SyncReplies {
 
   /** A closing entry is of the tuple's earlier connection: it has missed the SYN, or a late close has overwritten the handshake. */
   #open(entry: FlowFields, group: number): Pending {
-    if (!isClosingTcp(entry)) return this.#local.open(entry, group, PathEvent.held);
+    if (!isClosingTcp(entry)) return this.#local.open(entry, group, DataEvent.held);
     const record = this.#local.open(
       afterReply(reopened(entry, handshakeSeconds)),
       group,
-      PathEvent.held,
+      DataEvent.held,
     );
     record.entry = 'missing';
     this.#context.records.unwritten.add(record);
@@ -204,7 +204,7 @@ export class SyncReplies {
   }
 
   #count(flow: FlowFields, reason: Reason): void {
-    this.#context.feed.add(PathEvent.unprotected, flow, releaseReasons.indexOf(reason));
+    this.#context.feed.add(DataEvent.unprotected, flow, releaseReasons.indexOf(reason));
     this.#context.feed.expedite();
   }
 }

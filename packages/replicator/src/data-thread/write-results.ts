@@ -1,7 +1,7 @@
 import { TcpState } from '@raftwall/netlink/constants';
 import { replyProbeOf } from '../flows/flow-place.ts';
-import type { PathContext } from './context.ts';
-import { type PathCounts, PathEvent } from './messages/channel.ts';
+import type { DataContext } from './context.ts';
+import { type DataCounts, DataEvent } from './messages/channel.ts';
 import { Verdict } from './messages/peer-message.ts';
 import { Note } from './new-entries.ts';
 import type { Decision } from './planner/decision.ts';
@@ -11,7 +11,7 @@ import type { Pending } from './records/pending-records.ts';
 import type { Write } from './write.ts';
 
 /** Notes the result of a record's write, and passes it on to the node. */
-export function finishRecord(context: PathContext, write: Write, role: Role): void {
+export function finishRecord(context: DataContext, write: Write, role: Role): void {
   const { hasRaced } = write;
   const record = write.record!;
   const verdict =
@@ -27,7 +27,7 @@ export function finishRecord(context: PathContext, write: Write, role: Role): vo
     // A close stays, to keep the connection's late commits from the tuple's next handshake.
     if (mode !== 'active' && record.phase > TcpState.established) record.entry = 'missing';
     else {
-      if (record.entry === 'present') feed.add(PathEvent.dropped, records.read(record));
+      if (record.entry === 'present') feed.add(DataEvent.dropped, records.read(record));
       records.remove(record);
     }
     return;
@@ -52,10 +52,10 @@ export function finishRecord(context: PathContext, write: Write, role: Role): vo
     const flow = records.read(record, write.flow);
     flow.timeoutSeconds = secondsOf(write, role);
     const opens = !record.isLogged && record.openedIn !== epoch;
-    feed.add(PathEvent.written, flow, opens ? record.generation : 0);
+    feed.add(DataEvent.written, flow, opens ? record.generation : 0);
     record.openedIn = record.reportedIn = epoch;
   } else if (feed.isWatched) {
-    feed.add(PathEvent.ahead, records.read(record));
+    feed.add(DataEvent.ahead, records.read(record));
     feed.expedite();
   }
 }
@@ -64,14 +64,14 @@ export function finishRecord(context: PathContext, write: Write, role: Role): vo
  * The next MASTER has opened the connection, and logs it in its own epoch. A row from this epoch would look to that firewall like one
  * that its kernel has yet to get, and would bring the connection back after its end.
  */
-function isLeftToNextEpoch(context: PathContext, record: Pending): boolean {
+function isLeftToNextEpoch(context: DataContext, record: Pending): boolean {
   const { hasLostTraffic, epoch } = context.role(record.group);
   const isNew = !record.isLogged && record.openedIn !== epoch;
   return hasLostTraffic === true && isNew && !record.isLocal;
 }
 
 /** Notes what a row's write, or an order, has done to the record of its key and to the counters. */
-export function finishRow(context: PathContext, write: Write, role: Role): void {
+export function finishRow(context: DataContext, write: Write, role: Role): void {
   const { records, generations, feed, nowMs } = context;
   const { reason, record } = write;
   const isRow = reason <= Reason.dumped;
@@ -97,7 +97,7 @@ export function finishRow(context: PathContext, write: Write, role: Role): void 
 }
 
 /** A row counts as written also if its early copy has done that. */
-function count(counts: PathCounts, reason: number, action: Decision['action']): void {
+function count(counts: DataCounts, reason: number, action: Decision['action']): void {
   if (action === 'create' || (action === 'none' && reason === Reason.missing))
     counts.kernelCreates += 1;
   else if (action === 'update' || reason === Reason.changed) counts.kernelUpdates += 1;

@@ -1,5 +1,5 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
-import type { PathContext } from './context.ts';
+import type { DataContext } from './context.ts';
 import { noteFactor } from './messages/channel.ts';
 import { Verdict } from './messages/peer-message.ts';
 import type { RecordReader } from './messages/record-list.ts';
@@ -13,9 +13,9 @@ const [probe, recordCell] = [new FlowKeyProbe(), new FlowRecord()];
 class KnownKey implements Known {
   hash = 0;
   record: Pending | undefined = undefined;
-  protected readonly context: PathContext;
+  protected readonly context: DataContext;
 
-  constructor(context: PathContext) {
+  constructor(context: DataContext) {
     this.context = context;
   }
 

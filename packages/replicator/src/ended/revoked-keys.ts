@@ -1,5 +1,5 @@
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
-import type { PathClient } from '../data-thread/client.ts';
+import type { DataThreadClient } from '../data-thread/client.ts';
 import type { KeyChange } from '../data-thread/messages/channel.ts';
 import { isOfMember, memberNumberOf } from '../data-thread/records/generation-clock.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
@@ -10,7 +10,7 @@ import type { ReplicatorOptions } from '../options.ts';
 
 export interface RevokedKeysContext extends NodeContext {
   readonly options: ReplicatorOptions;
-  readonly path: PathClient;
+  readonly dataThread: DataThreadClient;
   /** A running dump may still show the flow. */
   readonly onRevoked: (flow: FlowFields) => void;
 }
@@ -39,7 +39,7 @@ export class RevokedKeys {
   readonly #probe = new FlowKeyProbe();
   /** Oldest first. */
   readonly #keys = new Map<string, Delete>();
-  /** The data path has a copy of the keys. */
+  /** The data thread has a copy of the keys. */
   readonly #unposted: KeyChange[] = [];
 
   constructor(context: RevokedKeysContext) {
@@ -147,7 +147,7 @@ export class RevokedKeys {
   #post(change: KeyChange): void {
     if (this.#unposted.push(change) > 1) return;
     queueMicrotask(() =>
-      this.#context.path.post({ kind: 'revoked', changes: this.#unposted.splice(0) }),
+      this.#context.dataThread.post({ kind: 'revoked', changes: this.#unposted.splice(0) }),
     );
   }
 }

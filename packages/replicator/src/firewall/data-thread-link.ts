@@ -1,5 +1,5 @@
-import type { PathNews } from '../data-thread/client.ts';
-import type { PathSettings } from '../data-thread/messages/channel.ts';
+import type { DataNews } from '../data-thread/client.ts';
+import type { DataSettings } from '../data-thread/messages/channel.ts';
 import { memberNumberOf } from '../data-thread/records/generation-clock.ts';
 import type { FirewallContext } from '../group/group-parts.ts';
 import type { TrafficGroup } from '../group/traffic-group.ts';
@@ -9,8 +9,8 @@ import type { ReplicatorOptions } from '../options.ts';
 import type { EventDispatch } from './event-dispatch.ts';
 import { Successors } from './successors.ts';
 
-/** Keeps a firewall's data path informed of the cluster, and carries its messages where it has no link of its own. */
-export class PathLink {
+/** Keeps a firewall's data thread informed of the cluster, and carries its messages where it has no link of its own. */
+export class DataThreadLink {
   /** Whether packets have changed a flow here that another node has yet to commit. */
   hasUnreported = false;
   /** Whether a ready standby that is connected gets new flows from the log alone. */
@@ -39,16 +39,17 @@ export class PathLink {
   }
 
   async start(events: EventDispatch): Promise<void> {
-    const { path, appliedIndex } = this.#context;
+    const { dataThread, appliedIndex } = this.#context;
     this.#isRunning = true;
-    await path.start({ kind: 'start', options: this.#options, index: appliedIndex() }, (news) =>
-      this.#onNews(news, events),
+    await dataThread.start(
+      { kind: 'start', options: this.#options, index: appliedIndex() },
+      (news) => this.#onNews(news, events),
     );
   }
 
   stop(): void {
     this.#isRunning = false;
-    this.#context.path.post({ kind: 'stop' });
+    this.#context.dataThread.post({ kind: 'stop' });
   }
 
   /** Call it before the batch's rows are written to the kernel. */
@@ -61,11 +62,11 @@ export class PathLink {
       revoked: revoked && new Uint8Array(revoked),
       closed: closed && new Uint8Array(closed),
     };
-    this.#context.path.post({ kind: 'commit', index, ...copies });
+    this.#context.dataThread.post({ kind: 'commit', index, ...copies });
   }
 
   onApplied(index: number): void {
-    if (index !== this.#index) this.#context.path.post({ kind: 'commit', index });
+    if (index !== this.#index) this.#context.dataThread.post({ kind: 'commit', index });
   }
 
   /** Sends the settings if they have changed. */
@@ -77,10 +78,10 @@ export class PathLink {
     this.#published = text;
     this.needsLog = settings.needsLog;
     this.commitsRarely = settings.commitsRarely;
-    this.#context.path.post({ kind: 'settings', settings });
+    this.#context.dataThread.post({ kind: 'settings', settings });
   }
 
-  #settings(): Required<PathSettings> {
+  #settings(): Required<DataSettings> {
     const { state, consensus } = this.#context;
     const { node } = this.#options;
     const { members, quorum } = consensus.status();
@@ -111,11 +112,11 @@ export class PathLink {
       needsLog: standbys.some((id) => peers.includes(id) && !this.#reached.has(id)),
       commitsRarely: knowsAll && reachesAll && !isRouted,
       timeouts: this.#groups[0]!.applier.hold.timeouts,
-      groups: this.#groups.map((group) => group.pathSettings),
+      groups: this.#groups.map((group) => group.dataSettings),
     };
   }
 
-  #onNews(news: PathNews, events: EventDispatch): void {
+  #onNews(news: DataNews, events: EventDispatch): void {
     if (!this.#isRunning) return;
     if (news.kind === 'events') {
       this.hasUnreported = news.hasUnreported;
@@ -126,9 +127,9 @@ export class PathLink {
   }
 
   #send(to: string, bytes: Uint8Array, id: number): void {
-    const { consensus, path } = this.#context;
+    const { consensus, dataThread } = this.#context;
     const isSent = consensus.sendDirect(to, bytes);
-    if (!isSent && id !== 0) path.post({ kind: 'undelivered', to, id });
+    if (!isSent && id !== 0) dataThread.post({ kind: 'undelivered', to, id });
     this.#noteReached(to, isSent);
   }
 

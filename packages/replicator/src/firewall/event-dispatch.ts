@@ -1,8 +1,8 @@
 import type { ExpectationFields, FlowFields, FlowTable } from '@raftwall/flow-table';
 import {
-  type PathCounts,
-  PathEvent,
-  type PathEvents,
+  type DataCounts,
+  DataEvent,
+  type DataEvents,
   portIdFactor,
   releaseReasons,
 } from '../data-thread/messages/channel.ts';
@@ -24,7 +24,7 @@ export interface EventDispatchDependencies extends ProofParts {
   readonly sync: UnprotectedFlows;
 }
 
-/** Gives each event of the data path to the traffic group of its flow. */
+/** Gives each event of the data thread to the traffic group of its flow. */
 export class EventDispatch {
   readonly #dependencies: EventDispatchDependencies;
   readonly #reader = new RecordReader();
@@ -34,17 +34,17 @@ export class EventDispatch {
     this.#dependencies = dependencies;
   }
 
-  onEvents({ records, counts, isUrgent }: PathEvents): void {
+  onEvents({ records, counts, isUrgent }: DataEvents): void {
     const { groups, selectors, sync } = this.#dependencies;
     const reader = this.#reader.reset(records);
     this.#add(counts);
     while (reader.next()) {
       const { tag, value, flow } = reader;
       const kind = tag & (portIdFactor - 1);
-      if (kind <= PathEvent.destroy)
+      if (kind <= DataEvent.destroy)
         this.#onKernelEvent(kind, flow, (tag - kind) / portIdFactor, value);
-      else if (kind >= PathEvent.expected) this.#onExpectation(kind, reader.expectation);
-      else if (kind === PathEvent.unprotected) sync.count(flow, releaseReasons[value]!);
+      else if (kind >= DataEvent.expected) this.#onExpectation(kind, reader.expectation);
+      else if (kind === DataEvent.unprotected) sync.count(flow, releaseReasons[value]!);
       else groups[selectors.indexOf(flow)]?.parts.kernelEvents.handleRecord(kind, flow, value);
     }
     if (isUrgent) for (const { parts } of groups) parts.capture.window.hurry();
@@ -80,7 +80,7 @@ export class EventDispatch {
   #onExpectation(event: number, expectation: ExpectationFields): void {
     const { groups, selectors, table, counters } = this.#dependencies;
     const group = groups[selectors.indexOfKey(table, expectation.master)];
-    const kind = event === PathEvent.expected ? KernelEventKind.new : KernelEventKind.destroy;
+    const kind = event === DataEvent.expected ? KernelEventKind.new : KernelEventKind.destroy;
     group?.parts.expectations.noteEvent(expectation);
     if (group === undefined) counters.outsideGroups += 1;
     else group.parts.kernelEvents.handleExpectation(kind, expectation);
@@ -99,7 +99,7 @@ export class EventDispatch {
     else events.destroy += 1;
   }
 
-  #add({ clashes, failedSends, attributesRefused, mergedEvents, ...counts }: PathCounts): void {
+  #add({ clashes, failedSends, attributesRefused, mergedEvents, ...counts }: DataCounts): void {
     const { counters } = this.#dependencies;
     for (const name of Object.keys(counts) as (keyof typeof counts)[])
       counters[name] += counts[name];

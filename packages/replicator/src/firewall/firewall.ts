@@ -3,9 +3,9 @@ import { FlowCodecError, type FlowFields } from '@raftwall/flow-table';
 import { decodePeerMessage, type PeerMessage, PeerMessageKind } from '../calls/messages.ts';
 import { Sleep } from '../cluster/sleep.ts';
 import { serveExplain } from '../coverage/explain-answers.ts';
-import { localChannel, PathClient } from '../data-thread/client.ts';
-import type { PathChannel } from '../data-thread/messages/channel.ts';
-import { isPathMessage } from '../data-thread/messages/peer-message.ts';
+import { DataThreadClient, localChannel } from '../data-thread/client.ts';
+import type { DataChannel } from '../data-thread/messages/channel.ts';
+import { isDataMessage } from '../data-thread/messages/peer-message.ts';
 import type { ReplicatorDependencies } from '../dependencies.ts';
 import { ForeignDeletes } from '../ended/foreign-deletes.ts';
 import { CommandFormatError } from '../errors.ts';
@@ -30,7 +30,7 @@ import { UnprotectedFlows } from '../sync-mode/unprotected-flows.ts';
 import { Turns } from '../tasks.ts';
 import { AsymmetryProbe } from '../traffic/asymmetry-probe.ts';
 import { PacketMeter } from '../traffic/packet-meter.ts';
-import { PathLink } from './data-thread-link.ts';
+import { DataThreadLink } from './data-thread-link.ts';
 import { EventDispatch } from './event-dispatch.ts';
 import { OwnAddresses } from './own-addresses.ts';
 import { Predecessor } from './predecessor.ts';
@@ -39,7 +39,7 @@ import { makeProofParts } from './proof-parts.ts';
 type OwnParts =
   | 'rounds'
   | 'kernel'
-  | 'path'
+  | 'dataThread'
   | 'publish'
   | 'needsLog'
   | 'sleep'
@@ -69,7 +69,7 @@ export class Firewall {
   readonly routes: RouteAnnouncer | null;
   /** null without the section `failover`. */
   readonly hook: FailoverHook | null;
-  readonly link: PathLink;
+  readonly link: DataThreadLink;
   /** null without a disk. */
   readonly restore: Restore | null;
   /** For each group. */
@@ -83,12 +83,12 @@ export class Firewall {
   constructor(
     options: ReplicatorOptions,
     shared: Omit<FirewallContext, OwnParts> &
-      ReplicatorDependencies & { readonly dataPath?: PathChannel },
+      ReplicatorDependencies & { readonly dataChannel?: DataChannel },
   ) {
     const { replication = replicationDefaults } = options;
     const groupOf = (flow: FlowFields): TrafficGroup | undefined => this.groupOfFlow(flow);
-    const path = new PathClient(shared.dataPath ?? localChannel(shared));
-    const kernel = path.kernelOver(shared.kernel);
+    const dataThread = new DataThreadClient(shared.dataChannel ?? localChannel(shared));
+    const kernel = dataThread.kernelOver(shared.kernel);
     const context: FirewallContext = {
       isMasterBeside: (name: string): boolean =>
         this.groups.some((it) => it.name !== name && it.activity.mastering),
@@ -100,7 +100,12 @@ export class Firewall {
       allVips: () => this.options.domain.virtualAddresses,
       floating: () => this.ownAddresses.current.floating,
       restorePhase: () => this.restore?.phase ?? 'none',
-      ...{ path, kernel, publish: () => this.link.publish(), needsLog: () => this.link.needsLog },
+      ...{
+        dataThread,
+        kernel,
+        publish: () => this.link.publish(),
+        needsLog: () => this.link.needsLog,
+      },
       commitsRarely: () => this.link.commitsRarely,
       hasUnreported: () => this.link.hasUnreported,
       hooksWatch: new HooksWatch(options.hooks, { ...shared, kernel }),
@@ -119,7 +124,7 @@ export class Firewall {
     this.#predecessors = groups.map(() => new Predecessor());
     this.#steering = this.#makeSteering(shared.steeringKernel ?? null);
     const virtualAddresses = context.allVips;
-    this.link = new PathLink(options, context, groups);
+    this.link = new DataThreadLink(options, context, groups);
     this.restore = shared.disk ? new Restore(options, context, shared.disk, groups) : null;
     this.#addresses = new Set(shared.addresses.current());
     const isMastering = (): boolean => groups.some(({ activity }) => activity.mastering);
@@ -211,7 +216,7 @@ export class Firewall {
 
   /** Takes the filter, the replication rules and the VIPs of these options. */
   reconfigure(options: ReplicatorOptions): void {
-    const { path, rules, sync, wake } = this.context;
+    const { dataThread, rules, sync, wake } = this.context;
     const differs = (key: keyof ReplicatorOptions): boolean =>
       !isDeepStrictEqual(this.options[key], options[key]);
     const isWider =
@@ -219,7 +224,7 @@ export class Firewall {
     if (isWider || differs('replication')) sync.onRulesChanged();
     this.options = options;
     rules.replace(options.replication ?? replicationDefaults);
-    path.post({ kind: 'options', options });
+    dataThread.post({ kind: 'options', options });
     for (const group of this.groups) group.reconfigure(options, isWider);
     this.ownAddresses.check();
     wake();
@@ -320,7 +325,7 @@ export class Firewall {
           groups.every(isSteady)
             ? groups.reduce((sum, { name }) => sum + state.group(name).epoch, 0)
             : null,
-        activeOf: (flow) => this.groupOfFlow(flow)?.pathSettings.active ?? null,
+        activeOf: (flow) => this.groupOfFlow(flow)?.dataSettings.active ?? null,
         isStandby: () => groups.some(({ role }) => role.name === 'standby'),
         forwards: () => this.meter.forwards,
         capacity: () => groups[0]!.parts.room.capacity,
@@ -347,8 +352,8 @@ export class Firewall {
   #onDirect(bytes: Uint8Array): void {
     try {
       const message = decodePeerMessage(bytes);
-      if (isPathMessage(bytes))
-        this.context.path.post({ kind: 'peer', bytes: new Uint8Array(bytes) });
+      if (isDataMessage(bytes))
+        this.context.dataThread.post({ kind: 'peer', bytes: new Uint8Array(bytes) });
       else if (message === null) this.context.counters.earlyCopiesSkipped += 1;
       else this.#onPeerMessage(message);
     } catch (error) {
@@ -426,7 +431,7 @@ export class Firewall {
     this.#rolesMadeFrom = inputs;
     for (const [at, group] of this.groups.entries()) {
       const roles = addressRoles(own, others, hasTakenOver[at]!, predecessors[at]!);
-      this.context.path.post({ kind: 'addresses', group: at, roles });
+      this.context.dataThread.post({ kind: 'addresses', group: at, roles });
       group.setAddressRoles(roles);
     }
   }

@@ -5,7 +5,7 @@ import type { Announcer } from '../cluster/announcer.ts';
 import type { RollCall } from '../cluster/roll-call.ts';
 import type { Sleep } from '../cluster/sleep.ts';
 import type { CensusDependencies } from '../coverage/census.ts';
-import type { PathClient } from '../data-thread/client.ts';
+import type { DataThreadClient } from '../data-thread/client.ts';
 import type { ReplicatorDependencies } from '../dependencies.ts';
 import type { ForeignDeletes } from '../ended/foreign-deletes.ts';
 import { RevokedKeys } from '../ended/revoked-keys.ts';
@@ -39,8 +39,8 @@ import { KernelEvents } from './kernel-events.ts';
 /** What the traffic groups of a firewall share. */
 export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencies, 'kernel'> {
   readonly kernel: KernelView;
-  readonly path: PathClient;
-  /** Sends the data path its settings, if they have changed. */
+  readonly dataThread: DataThreadClient;
+  /** Sends the data thread its settings, if they have changed. */
   readonly publish: () => void;
   readonly needsLog: () => boolean;
   readonly commitsRarely: () => boolean;
@@ -67,7 +67,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   readonly sync: UnprotectedFlows;
 }
 
-/** The data path of one traffic group. */
+/** The data thread of one traffic group. */
 export interface GroupParts extends CaptureParts {
   readonly changes: CommittedChanges;
   readonly kernelEvents: KernelEvents;
@@ -82,7 +82,7 @@ export interface GroupParts extends CaptureParts {
   readonly carried: CarriedFlows;
 }
 
-/** All that the data path knows of the role. */
+/** All that the data thread knows of the role. */
 export interface RolePort extends Pick<TenureContext, 'vipStamps' | 'followsVips'> {
   readonly dispatch: (input: Input) => void;
   readonly mayClean: () => boolean;

@@ -1,7 +1,7 @@
 import { type ExpectationFields, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { CaptureParts } from '../capture/capture.ts';
-import { PathEvent, withheld } from '../data-thread/messages/channel.ts';
+import { DataEvent, withheld } from '../data-thread/messages/channel.ts';
 import { Verdict } from '../data-thread/messages/peer-message.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { replyProbeOf, sameReply } from '../flows/flow-place.ts';
@@ -33,7 +33,7 @@ export class KernelEvents {
     this.#context = context;
   }
 
-  /** @param generation the value of the `PathEvent` */
+  /** @param generation the value of the `DataEvent` */
   handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
     // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
     if (entry.status & ConntrackStatus.natClash) return;
@@ -78,22 +78,22 @@ export class KernelEvents {
     return slot >= 0 && isRenewedElsewhere(this.#row);
   }
 
-  /** An event of the data path itself. */
+  /** An event of the data thread itself. */
   handleRecord(kind: number, flow: FlowFields, value: number): void {
     const { capture, reconciler, sync, applier, domain } = this.#context;
-    if (kind !== PathEvent.ended) reconciler.noteEvent(flow);
+    if (kind !== DataEvent.ended) reconciler.noteEvent(flow);
     else if (domain.contains(flow)) applier.end(flow, Reason.closed, value);
-    if (kind === PathEvent.written) {
+    if (kind === DataEvent.written) {
       this.#context.revoked.forget(flow);
       capture.window.shorten();
     }
-    if (kind === PathEvent.held) sync.onHeld(flow);
-    else if (kind === PathEvent.found && value > 0) capture.noteUnheld(flow);
+    if (kind === DataEvent.held) sync.onHeld(flow);
+    else if (kind === DataEvent.found && value > 0) capture.noteUnheld(flow);
     if (!capture.running) {
-      if (kind === PathEvent.displaced) this.#onDisplaced(flow);
-      else if (kind === PathEvent.dropped) this.#onDropped(flow, value);
-    } else if (kind === PathEvent.displaced) capture.deleted(flow);
-    else if (kind > PathEvent.written) return;
+      if (kind === DataEvent.displaced) this.#onDisplaced(flow);
+      else if (kind === DataEvent.dropped) this.#onDropped(flow, value);
+    } else if (kind === DataEvent.displaced) capture.deleted(flow);
+    else if (kind > DataEvent.written) return;
     else if (value > 0) capture.open(flow, value);
     else capture.adopt(flow);
   }

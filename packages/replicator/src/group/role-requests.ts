@@ -4,7 +4,7 @@ import type { Effect, Input, Role } from '../role/state.ts';
 import { pause } from '../tasks.ts';
 import type { FirewallContext, GroupParts } from './group-parts.ts';
 
-/** A data path with a longer backlog must not delay the promotion. */
+/** A data thread with a longer backlog must not delay the promotion. */
 const backlogMs = 200;
 
 interface Group {
@@ -42,7 +42,10 @@ export class RoleRequests {
     try {
       await this.#group.parts.promotion.run();
       // An active node takes every commit for its own, and would skip the former MASTER's last closes.
-      await Promise.race([this.#context.path.written(), pause(this.#context.clock, backlogMs)]);
+      await Promise.race([
+        this.#context.dataThread.written(),
+        pause(this.#context.clock, backlogMs),
+      ]);
     } catch (error) {
       this.#context.logger.error({ err: error }, 'Could not become active; trying again');
       throw error;

@@ -46,7 +46,7 @@ type EffectHandlers = {
   readonly [Kind in Effect['kind']]: (effect: Effect & { kind: Kind }) => void;
 };
 
-/** One node's part in one traffic group: it feeds the role state machine, and runs its effects on the data path. */
+/** One node's part in one traffic group: it feeds the role state machine, and runs its effects on the data thread. */
 export class TrafficGroup {
   readonly name: string;
   virtualAddresses: ReadonlySet<string>;
@@ -190,7 +190,7 @@ export class TrafficGroup {
     return promoted && !released ? node : null;
   }
 
-  get pathSettings(): GroupSettings {
+  get dataSettings(): GroupSettings {
     const { epoch } = this.#context.state.group(this.name);
     const { capture, isForwarding, reconciler, tenure, forwarders } = this.parts;
     const isOnlyForwarder = this.activity.mastering && this.#followsVips;

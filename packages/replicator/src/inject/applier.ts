@@ -21,7 +21,7 @@ type Finding = 'dumped' | 'movedHere' | 'expiring' | 'movedAway';
 /** After so many rows with a finding, the log's changes have their turn again. */
 const findingsPerTurn = 5_000;
 
-/** Sends rows to the data path's planner in order, and knows how far this kernel has followed the log. It chooses no command. */
+/** Sends rows to the data thread's planner in order, and knows how far this kernel has followed the log. It chooses no command. */
 export class Applier {
   readonly hold: Hold;
   readonly expectations: ExpectationInjector;
@@ -54,7 +54,7 @@ export class Applier {
   constructor(context: TableContext) {
     const mode = (): InjectionMode => this.#mode;
     const write = (page: RecordWriter): Promise<Int32Array> =>
-      context.path.write(page, this.hold.outageSeconds);
+      context.dataThread.write(page, this.hold.outageSeconds);
     this.#context = context;
     this.writesKernel = context.options.applier.writesKernel;
     this.hold = new Hold(context.options.applier, (flow) => context.admission.isSync(flow));
@@ -240,7 +240,7 @@ export class Applier {
       this.#queuedAtMs = this.#context.clock.nowMs();
     if (this.#isRunning) return;
     this.#isRunning = true;
-    // The rest of the commit is queued first, and the data path gets the commit before its rows.
+    // The rest of the commit is queued first, and the data thread gets the commit before its rows.
     void Promise.resolve().then(async () => {
       while (this.queued > 0 || this.#waiters.length > 0) {
         const waiters = this.#waiters.splice(0);

@@ -1,5 +1,5 @@
 import { type ExpectationFields, ExpectationRecord, expectationKey } from '@raftwall/flow-table';
-import { PathEvent } from '../data-thread/messages/channel.ts';
+import { DataEvent } from '../data-thread/messages/channel.ts';
 import { countBy } from '../metrics.ts';
 import { Errno } from '../ports.ts';
 import type { InjectContext } from './row-queues.ts';
@@ -71,14 +71,14 @@ export class ExpectationInjector {
     // Each takes up to three messages.
     const size = Math.max(1, Math.floor(this.#context.options.applier.batchMessagesMax / 3));
     while (gone.length > 0 && mode() === 'standby')
-      await this.#send(PathEvent.unexpected, gone.splice(0, size), Errno.enoent);
+      await this.#send(DataEvent.unexpected, gone.splice(0, size), Errno.enoent);
     while (made.length > 0 && (mode() === 'standby' || mode() === 'addOnly'))
-      await this.#send(PathEvent.expected, made.splice(0, size), Errno.eexist);
+      await this.#send(DataEvent.expected, made.splice(0, size), Errno.eexist);
   }
 
   async #send(event: number, page: ExpectationRecord[], harmlessErrno: number): Promise<void> {
-    const { path, counters, errnoName } = this.#context;
-    for (const errno of await path.expect(event, page)) {
+    const { dataThread, counters, errnoName } = this.#context;
+    for (const errno of await dataThread.expect(event, page)) {
       if (errno === Errno.none) counters.expectationsInjected += 1;
       else if (errno !== harmlessErrno) countBy(counters.expectationFailures, errnoName(errno));
     }

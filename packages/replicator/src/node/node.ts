@@ -319,7 +319,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   /** As after a restart, it is not known which of the following entries are history. */
   onRestored(index: number): void {
     this.#replayedUntil = Number.POSITIVE_INFINITY;
-    this.parts.firewall?.context.path.post({ kind: 'restored', index });
+    this.parts.firewall?.context.dataThread.post({ kind: 'restored', index });
     this.onApplied(index);
     const message = `the table was replaced by a snapshot of index ${index}`;
     this.events.add('snapshot', message, { index });

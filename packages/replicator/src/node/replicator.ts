@@ -1,4 +1,4 @@
-import type { PathChannel } from '../data-thread/messages/channel.ts';
+import type { DataChannel } from '../data-thread/messages/channel.ts';
 import type { ReplicatorDependencies } from '../dependencies.ts';
 import type { TrafficGroup } from '../group/traffic-group.ts';
 import type { NodeDependencies } from '../log/node-context.ts';
@@ -6,10 +6,10 @@ import type { NodeOptions, ReplicatorOptions } from '../options.ts';
 import type { KernelTable } from '../ports.ts';
 import { ClusterNode } from './node.ts';
 
-/** For a data path in another thread, which has the kernel's sockets and the queues. */
+/** For a data thread in another thread, which has the kernel's sockets and the queues. */
 interface ThreadedDependencies extends Omit<ReplicatorDependencies, 'kernel'> {
   readonly kernel: KernelTable;
-  readonly dataPath: PathChannel;
+  readonly dataChannel: DataChannel;
 }
 
 /** The node of a firewall. */

@@ -10,7 +10,7 @@ import {
 } from '@raftwall/flow-table';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../calls/messages.ts';
 import type { CaptureParts } from '../capture/capture.ts';
-import { PathEvent } from '../data-thread/messages/channel.ts';
+import { DataEvent } from '../data-thread/messages/channel.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
@@ -65,11 +65,13 @@ export class OwnerChanges {
 
   /** On the active node. @throws {FlowCodecError} */
   async onMessage({ operations }: PeerMessage): Promise<void> {
-    const { kernel, path, capture } = this.#context;
+    const { kernel, dataThread, capture } = this.#context;
     if (!capture.running) return;
     const [deleted, writes]: [FlowFields[], Promise<void>[]] = [[], []];
     const expect = async (isMade: boolean, it: ExpectationFields): Promise<void> => {
-      const [errno] = await path.expect(isMade ? PathEvent.expected : PathEvent.unexpected, [it]);
+      const [errno] = await dataThread.expect(isMade ? DataEvent.expected : DataEvent.unexpected, [
+        it,
+      ]);
       if (!isMade) capture.handleExpectation(KernelEventKind.destroy, it);
       else if (errno === Errno.none) capture.handleExpectation(KernelEventKind.new, it);
     };

@@ -14,7 +14,7 @@ export async function writeSavedFlows(
   flows: FlowTable,
   outageSeconds: number,
   groups: readonly TrafficGroup[],
-  { path, selectors }: FirewallContext,
+  { dataThread, selectors }: FirewallContext,
 ): Promise<Pick<RestoreRecord, 'written' | 'ended'>> {
   const counts = { written: 0, ended: 0 };
   const page = new RecordWriter();
@@ -34,7 +34,7 @@ export async function writeSavedFlows(
         if ((flows.attributes(slot) & FlowAttribute.master) === master) add(slot);
       });
       if (page.count === 0) continue;
-      const verdicts = await path.write(page, outageSeconds);
+      const verdicts = await dataThread.write(page, outageSeconds);
       counts.written += verdicts.filter((it) => it === Verdict.taken).length;
     }
   }

@@ -143,7 +143,7 @@ export class Reconciler {
   }
 
   async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
-    const { clock, kernel, applier, room, path, observe, publish, dispatch } = this.#context;
+    const { clock, kernel, applier, room, dataThread, observe, publish, dispatch } = this.#context;
     const [startMs, losses, refused] = [clock.nowMs(), this.losses, room.refused];
     applier.hold.timeouts = kernel.timeouts();
     if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#holds = 'all';
@@ -163,8 +163,8 @@ export class Reconciler {
     }
     try {
       publish();
-      if (applier.mode !== 'active') path.watch(true);
-      // The data path may have closed or young connections to report.
+      if (applier.mode !== 'active') dataThread.watch(true);
+      // The data thread may have closed or young connections to report.
       await readEvents(kernel, clock);
       // A row that is being written would look like a difference.
       await applier.drained();
@@ -189,7 +189,7 @@ export class Reconciler {
     } finally {
       this.progress = null;
       this.#touched.clear();
-      path.watch(false);
+      dataThread.watch(false);
       if (truth !== 'none') this.endedAtMs = clock.nowMs();
       dispatch({ kind: 'poll' });
     }

@@ -21,7 +21,7 @@ export function mayDeleteCopies(context: CaptureParts): boolean {
 
 /**
  * A standby's resync, which also hands over the flows that only it has. It only marks keys: if the planner would do something about a dumped
- * entry, the data path looks that entry up and plans again.
+ * entry, the data thread looks that entry up and plans again.
  */
 export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
   /** Assumes that there is no pending record, so some keys are queued without need. */

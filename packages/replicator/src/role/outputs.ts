@@ -7,7 +7,7 @@ import { epochOf, isCapturing, type Role, type RoleState, type Turn } from './st
 /** Capture, injection and the track file are functions of the state. This sends their changes. */
 export function emitOutputs(turn: Turn, policy: ModePolicy, before: Readonly<RoleState>): void {
   const { state, facts, effects } = turn;
-  emitDataPath(turn, before);
+  emitFlowEffects(turn, before);
   if (state.role.name === 'stopped') return;
   const isReady = state.readiness.name === 'ready';
   if (isReady !== (before.readiness.name === 'ready')) effects.push({ kind: 'ready', isReady });
@@ -28,7 +28,7 @@ export function emitOutputs(turn: Turn, policy: ModePolicy, before: Readonly<Rol
   }
 }
 
-function emitDataPath(turn: Turn, before: Readonly<RoleState>): void {
+function emitFlowEffects(turn: Turn, before: Readonly<RoleState>): void {
   const { state, group, effects } = turn;
   const [from, to] = [before.role, state.role];
   if (isCapturing(from) && !isCapturing(to)) {

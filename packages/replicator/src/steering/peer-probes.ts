@@ -22,7 +22,7 @@ export interface Peer {
 }
 
 /** Probes the other firewalls' kernels on the way that steered packets take. */
-export class Paths {
+export class PeerProbes {
   peers: readonly Peer[] = [];
   readonly #kernel: SteeringKernel;
 

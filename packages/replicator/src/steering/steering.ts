@@ -18,7 +18,7 @@ import {
   withMember,
   withoutMembers,
 } from './owners.ts';
-import { isLost, lostRounds, Paths, type Peer, probeMs } from './peer-probes.ts';
+import { isLost, lostRounds, type Peer, PeerProbes, probeMs } from './peer-probes.ts';
 import { type SteeringKernel, type SteeringRules, uncomparedGateways } from './port.ts';
 import { homeBucket, Ties } from './ties.ts';
 
@@ -50,7 +50,7 @@ const startMs = 4_000;
 
 /** Keeps the kernels' steering rules in line with the committed map, and the map in line with the firewalls that forward (ADR 21). */
 export class Steering {
-  readonly paths: Paths;
+  readonly probes: PeerProbes;
   readonly kernel: SteeringKernel;
   /** As this kernel uses them; empty while nothing is steered. */
   owners: readonly number[] = [];
@@ -83,7 +83,7 @@ export class Steering {
   ) {
     const { kernel, clock } = dependencies;
     this.kernel = kernel;
-    this.paths = new Paths(kernel);
+    this.probes = new PeerProbes(kernel);
     this.#id = options.node;
     this.#boot = createHash('sha256').update(options.kernelIncarnation).digest().readUInt32BE();
     this.#dependencies = dependencies;
@@ -172,19 +172,19 @@ export class Steering {
     this.#probedAtMs = nowMs;
     this.#alarm.set(this.#probedAtMs + probeMs);
     this.kernel.poll(this.owners.length === 0 || this.owners[homeBucket] === this.#member?.slot);
-    this.paths.follow(this.map.members.filter(({ id }) => id !== this.#id));
-    this.paths.probe(this.map.cookie);
+    this.probes.follow(this.map.members.filter(({ id }) => id !== this.#id));
+    this.probes.probe(this.map.cookie);
     this.#ties.extend(this.kernel.findings?.tieSeconds ?? [], nowMs);
-    for (const { hello } of this.paths.peers) this.#ties.extend(hello?.tieSeconds ?? [], nowMs);
+    for (const { hello } of this.probes.peers) this.#ties.extend(hello?.tieSeconds ?? [], nowMs);
     this.#steer();
   }
 
   #steer(): void {
     const { state, clock, isCaughtUp } = this.#dependencies;
-    const { map, kernel, paths } = this;
+    const { map, kernel, probes } = this;
     if (kernel.links.length === 0) return;
     if (!isCaughtUp() && clock.nowMs() - this.#startedAtMs < catchUpMs) return;
-    paths.follow(map.members.filter(({ id }) => id !== this.#id));
+    probes.follow(map.members.filter(({ id }) => id !== this.#id));
     // Another MAC address would cost this firewall its buckets.
     const macs = kernel.links.map(
       (it, link) => (it.isMissing && this.#member?.macs[link]) || it.mac,
@@ -200,7 +200,7 @@ export class Steering {
     // Until an owner has answered or is lost, the kernel's owners are better than a guess.
     const isUnknown = ({ answer, missed, member }: Peer): boolean =>
       answer === null && !missed.every(isLost) && committed.includes(member.slot);
-    if (member === undefined || this.#rounds <= lostRounds || paths.peers.some(isUnknown)) return;
+    if (member === undefined || this.#rounds <= lostRounds || probes.peers.some(isUnknown)) return;
     const view = this.#view(member, committed);
     this.owners = this.#ties.applyTo(effectiveOwners(committed, view), clock.nowMs());
     const hasRules = kernel.ensure(this.#rules(), this.owners);
@@ -214,7 +214,7 @@ export class Steering {
   }
 
   #newestOwners(): readonly number[] {
-    const maps = [this.map, ...this.paths.peers.flatMap(({ hello }) => hello ?? [])];
+    const maps = [this.map, ...this.probes.peers.flatMap(({ hello }) => hello ?? [])];
     return maps.reduce((newest, it) => (it.revision > newest.revision ? it : newest)).owners;
   }
 
@@ -225,9 +225,9 @@ export class Steering {
     if (isReady()) this.#flows = Standing.eligible;
     else if (others.length === 0) this.#flows = Math.min(this.#flows, Standing.spare);
     const isConnected = (id: string): boolean => this.connected.includes(id);
-    const broken = this.paths.brokenLinks(isConnected);
-    this.unusedLinks = this.paths.unusedLinks(isConnected);
-    const answering = this.paths.answering(broken);
+    const broken = this.probes.brokenLinks(isConnected);
+    this.unusedLinks = this.probes.unusedLinks(isConnected);
+    const answering = this.probes.answering(broken);
     this.fault = this.#findFault(broken, answering);
     const isLeaving = this.#leavesFor !== null;
     const candidate = (
@@ -309,7 +309,7 @@ export class Steering {
       cookie,
       boot: this.#boot,
       layout: Math.max(...members.map(({ since }) => since)),
-      peers: this.paths.peers.map(({ member: { slot, macs } }) => ({ slot, macs })),
+      peers: this.probes.peers.map(({ member: { slot, macs } }) => ({ slot, macs })),
       ownAddresses: addresses.filter(
         (it, at) => it !== addresses[at - 1] && it !== addresses[at + 1],
       ),
@@ -319,7 +319,7 @@ export class Steering {
 
   /** The best node also sets the owners of the kernels that have no daemon. */
   #informPeers({ self, peers }: View): void {
-    const { map, kernel, paths } = this;
+    const { map, kernel, probes } = this;
     const hello = helloFrame(map.cookie, {
       ...map,
       standing: self.standing,
@@ -332,10 +332,10 @@ export class Steering {
       hello !== null &&
       helloAge < silentRounds &&
       (hello.standing - self.standing || self.slot - member.slot) > 0;
-    const isBest = self.standing !== Standing.faulty && !paths.peers.some(isBetter);
-    for (const peer of paths.peers) {
+    const isBest = self.standing !== Standing.faulty && !probes.peers.some(isBetter);
+    for (const peer of probes.peers) {
       const send = (frame: Buffer): void => {
-        const link = paths.controlLink(peer);
+        const link = probes.controlLink(peer);
         kernel.send(link, peer.member.macs[link] ?? peer.member.macs[0]!, frame);
       };
       send(hello);

@@ -55,7 +55,7 @@ export class UnprotectedFlows {
     this.#countsFromMs = this.#context.clock.nowMs() + changeMs;
   }
 
-  /** The flow has a reply that the data path has not held so far. */
+  /** The flow has a reply that the data thread has not held so far. */
   onReplied(flow: FlowFields): void {
     if (this.#context.clock.nowMs() < this.#countsFromMs) return;
     // Every SYN-ACK is queued. Other replies are queued only until one has passed, so a queued one proves that none has.

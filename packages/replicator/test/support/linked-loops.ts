@@ -1,10 +1,10 @@
-import { DataPath } from '../../src/data-thread/data-loop.ts';
+import { DataLoop } from '../../src/data-thread/data-loop.ts';
 import { replicationDefaults } from '../../src/options.ts';
 import { activeCluster } from './fake-cluster.ts';
 import { FakeKernel } from './fake-kernel.ts';
 import { ManualClock } from './manual-clock.ts';
 
-/** Two linked data paths whose nodes hang after the start. fw1 is active. */
+/** Two linked data threads whose nodes hang after the start. fw1 is active. */
 export async function pair(mode = 'async') {
   const clock = new ManualClock();
   const { options } = (await activeCluster()).node('fw1').replicator;
@@ -13,10 +13,10 @@ export async function pair(mode = 'async') {
     const [kernel, posted, sent] = [new FakeKernel(), [], []];
     const sendToPeer = (_, bytes) => {
       sent.push(bytes);
-      queueMicrotask(() => nodes[1 - number].path.onPeerMessage(node, bytes));
+      queueMicrotask(() => nodes[1 - number].loop.onPeerMessage(node, bytes));
       return true;
     };
-    const path = new DataPath({
+    const loop = new DataLoop({
       kernel,
       clock,
       replyQueue: kernel.replyQueue,
@@ -33,14 +33,14 @@ export async function pair(mode = 'async') {
       timeouts: options.applier,
       groups,
     };
-    path.onMessage({
+    loop.onMessage({
       kind: 'start',
       id: 1,
       options: { ...options, node, replication },
       index: 0,
     });
-    path.onMessage({ kind: 'settings', settings });
-    return { kernel, path, posted, sent, settings };
+    loop.onMessage({ kind: 'settings', settings });
+    return { kernel, loop, posted, sent, settings };
   });
   await clock.advance(1);
   return { clock, fw1: nodes[0], fw2: nodes[1] };

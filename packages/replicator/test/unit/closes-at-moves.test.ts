@@ -39,20 +39,23 @@ describe.each([
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
   });
 
-  it.each([0, 50])('reaches it by the log alone, if its data path is %i ms behind', async (ms) => {
-    const { clock, fw1, fw2 } = await justClosed(commits === 'rare', ageMs);
-    fw1.sendDirect = () => true;
-    fw2.deaf = true;
-    fw1.setVrrp('BACKUP');
-    await clock.advance(20);
-    fw2.kernel.late = new Promise((resolve) => clock.setTimer(ms, resolve));
-    fw2.setVrrp('MASTER');
-    fw2.deaf = false;
-    fw2.catchUp();
-    await clock.advance(3_000);
-    expect(fw2.replicator.groups[0]!.isActive).toBe(true);
-    expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
-  });
+  it.each([0, 50])(
+    'reaches it by the log alone, if its data thread is %i ms behind',
+    async (ms) => {
+      const { clock, fw1, fw2 } = await justClosed(commits === 'rare', ageMs);
+      fw1.sendDirect = () => true;
+      fw2.deaf = true;
+      fw1.setVrrp('BACKUP');
+      await clock.advance(20);
+      fw2.kernel.late = new Promise((resolve) => clock.setTimer(ms, resolve));
+      fw2.setVrrp('MASTER');
+      fw2.deaf = false;
+      fw2.catchUp();
+      await clock.advance(3_000);
+      expect(fw2.replicator.groups[0]!.isActive).toBe(true);
+      expect(fw2.kernel.get(flowOf())?.tcpState).toBe(TIME_WAIT);
+    },
+  );
 });
 
 describe('a copy that the log never gets, on a standby whose daemon is stopped', () => {

@@ -21,18 +21,18 @@ it('a held reply passes, and its flow is in the other kernel, while both nodes h
 
 it("an uncommitted close does not hide the tuple's next connection, which a later epoch logs", async () => {
   const { clock, fw1, fw2 } = await pair();
-  fw1.path.onMessage({ kind: 'settings', settings: { ...fw1.settings, commitsRarely: true } });
+  fw1.loop.onMessage({ kind: 'settings', settings: { ...fw1.settings, commitsRarely: true } });
   for (const { kernel } of [fw1, fw2]) kernel.unobserved(flowOf());
   fw1.kernel.changed(flowOf({ state: 7 }));
   await clock.advance(150);
   expect(fw2.kernel.get(flowOf()).tcpState).toBe(7);
   const groups = [{ mode: 'standby', epoch: 2, active: 'fw1' }];
-  fw2.path.onMessage({ kind: 'settings', settings: { ...fw2.settings, peers: [], groups } });
+  fw2.loop.onMessage({ kind: 'settings', settings: { ...fw2.settings, peers: [], groups } });
   const [operations, generations] = [packFlows([flowOf()]), new Uint8Array(8)];
-  fw2.path.onMessage({ kind: 'commit', index: 1, operations, generations });
+  fw2.loop.onMessage({ kind: 'commit', index: 1, operations, generations });
   const rows = new RecordWriter();
   rows.add(flowOf(), Reason.changed);
-  fw2.path.onMessage({ kind: 'write', id: 2, records: rows.take(), outageSeconds: null });
+  fw2.loop.onMessage({ kind: 'write', id: 2, records: rows.take(), outageSeconds: null });
   await clock.advance(1);
   expect(fw2.kernel.get(flowOf()).tcpState).toBe(3);
 });
@@ -40,15 +40,15 @@ it("an uncommitted close does not hide the tuple's next connection, which a late
 it('a MASTER refuses a connection that it has seen close, also after its record is gone', async () => {
   const { clock, fw1, fw2 } = await pair();
   const groups = [{ ...fw1.settings.groups[0], isOnlyForwarder: true }];
-  fw1.path.onMessage({ kind: 'settings', settings: { ...fw1.settings, groups } });
-  fw2.path.onMessage({ kind: 'settings', settings: { ...fw2.settings, peers: [] } });
+  fw1.loop.onMessage({ kind: 'settings', settings: { ...fw1.settings, groups } });
+  fw2.loop.onMessage({ kind: 'settings', settings: { ...fw2.settings, peers: [] } });
   fw2.kernel.born(flowOf());
   fw1.kernel.unobserved(flowOf());
   await clock.advance(100);
   fw1.kernel.changed(flowOf({ state: 7 }));
   fw1.kernel.died(flowOf({ state: 7 }));
   await clock.advance(11_000);
-  fw2.path.onMessage({ kind: 'settings', settings: fw2.settings });
+  fw2.loop.onMessage({ kind: 'settings', settings: fw2.settings });
   await clock.advance(500);
   expect(fw1.kernel.has(flowOf())).toBe(false);
   fw2.kernel.born(flowOf());
@@ -61,15 +61,15 @@ it('a steering owner keeps a connection closed, and reports the close again, whe
   const groups = [{ ...fw2.settings.groups[0], forwards: true }];
   const settings = { ...fw2.settings, isSteered: true, groups };
   for (const { kernel } of [fw1, fw2]) kernel.unobserved(flowOf());
-  fw2.path.onMessage({ kind: 'settings', settings: { ...settings, peers: [] } });
+  fw2.loop.onMessage({ kind: 'settings', settings: { ...settings, peers: [] } });
   fw2.kernel.changed(flowOf({ state: 7 }));
   await clock.advance(11_000);
-  fw2.path.onMessage({ kind: 'settings', settings });
+  fw2.loop.onMessage({ kind: 'settings', settings });
   const generations = new GenerationClock(clock);
   generations.memberNumber = settings.number;
   const rows = new RecordWriter();
   rows.add(flowOf(), Reason.missing, generations.next());
-  fw2.path.onMessage({ kind: 'write', id: 2, records: rows.take(), outageSeconds: null });
+  fw2.loop.onMessage({ kind: 'write', id: 2, records: rows.take(), outageSeconds: null });
   await clock.advance(500);
   expect([fw1, fw2].map(({ kernel }) => kernel.get(flowOf()).tcpState)).toEqual([7, 7]);
 });
@@ -82,7 +82,7 @@ it('events for a node that hangs are limited, and their loss is an overrun', asy
   await clock.advance(1);
   expect(fw1.posted.filter(({ kind }) => kind === 'events')).toHaveLength(512);
   expect([overruns(), fw2.kernel.count()]).toEqual([[1], 600]);
-  for (let read = 0; read < 512; read += eventsPerReceipt) fw1.path.onMessage({ kind: 'receipt' });
+  for (let read = 0; read < 512; read += eventsPerReceipt) fw1.loop.onMessage({ kind: 'receipt' });
   expect(overruns()).toEqual([1, 0]);
 });
 
@@ -104,27 +104,27 @@ it('a copy that the log never got is given up when the next connection of its tu
   fw1.kernel.born(closed);
   await clock.advance(1);
   fw1.kernel.died(closed);
-  for (const { path, settings } of [fw1, fw2]) {
+  for (const { loop, settings } of [fw1, fw2]) {
     const groups = settings.groups.map((it) => ({ ...it, epoch: 2 }));
-    path.onMessage({ kind: 'settings', settings: { ...settings, groups } });
+    loop.onMessage({ kind: 'settings', settings: { ...settings, groups } });
   }
   await clock.advance(500);
   const records = new RecordWriter();
   records.add(synAck);
-  fw2.path.onMessage({ kind: 'lookup', id: 2, by: 'original', records: records.take() });
+  fw2.loop.onMessage({ kind: 'lookup', id: 2, by: 'original', records: records.take() });
   await clock.advance(0);
   const entry = new RecordReader().reset(fw2.posted.findLast(({ id }) => id === 2).result);
   // An entry that is ahead of the log keeps committed flows from its NAT port.
   expect({ isFound: entry.next(), isAhead: entry.value }).toEqual({ isFound: true, isAhead: 0 });
 });
 
-it('a message that is cut short or damaged anywhere does not stop the data path', async () => {
+it('a message that is cut short or damaged anywhere does not stop the data thread', async () => {
   const { clock, fw1, fw2 } = await pair();
   fw1.kernel.born(flowOf({ mark: 1, helper: 'ftp' }));
   const bytes = fw1.sent.at(-1);
   for (let at = 0; at < bytes.length; at += 1) {
-    fw2.path.onPeerMessage('fw1', bytes.subarray(0, at));
-    fw2.path.onPeerMessage(
+    fw2.loop.onPeerMessage('fw1', bytes.subarray(0, at));
+    fw2.loop.onPeerMessage(
       'fw1',
       bytes.map((byte, place) => (place === at ? ~byte : byte)),
     );

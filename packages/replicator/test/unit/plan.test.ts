@@ -282,7 +282,7 @@ it.each(rows)('%s, %s: %s', (reason, _, result, examples) => {
   expect(examples.map((facts) => decide(reason, facts))).toEqual(examples.map(() => result));
 });
 
-it('data-path.md lists these cases, and every reason has one', () => {
+it('data-thread.md lists these cases, and every reason has one', () => {
   const page = readFileSync(
     new URL('../../../../docs/internals/data-thread.md', import.meta.url),
     'utf8',

@@ -1,6 +1,6 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { isPathMessage } from '../../src/data-thread/messages/peer-message.ts';
+import { isDataMessage } from '../../src/data-thread/messages/peer-message.ts';
 import { replicationDefaults } from '../../src/options.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
@@ -163,7 +163,7 @@ it("a report that has waited does not hide a UDP stream's newer packets", async 
   fw3.kernel.unobserved(stream(100));
   await Promise.all([fw3.replicator.reconcileNow(), clock.advance(1_000)]);
   fw2.kernel.unobserved(stream(120));
-  expect(delayed.some(isPathMessage)).toBe(true);
+  expect(delayed.some(isDataMessage)).toBe(true);
   for (const data of delayed) send('fw2', data);
   await clock.advance(10);
   expect(fw2.kernel.get(stream(0))?.timeoutSeconds).toBe(120);

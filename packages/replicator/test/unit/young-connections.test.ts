@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
-import { PathEvent, portIdFactor } from '../../src/data-thread/messages/channel.ts';
+import { DataEvent, portIdFactor } from '../../src/data-thread/messages/channel.ts';
 import { RecordReader } from '../../src/data-thread/messages/record-list.ts';
 import { flowOf, Status } from '../support/flows.ts';
 import { pair } from '../support/linked-loops.ts';
 
 const [SYN_SENT, SYN_RECV, ESTABLISHED, FIN_WAIT, TIME_WAIT] = [1, 2, 3, 4, 7];
-const syn = { kind: PathEvent.new, state: SYN_SENT, opens: false };
-const opening = (state) => ({ kind: PathEvent.update, state, opens: true });
+const syn = { kind: DataEvent.new, state: SYN_SENT, opens: false };
+const opening = (state) => ({ kind: DataEvent.update, state, opens: true });
 
 /** A connection has just been established on an active node that commits rarely. */
 async function established(mode = 'async') {
   const { clock, fw1, fw2 } = await pair(mode);
-  fw1.path.onMessage({ kind: 'settings', settings: { ...fw1.settings, commitsRarely: true } });
+  fw1.loop.onMessage({ kind: 'settings', settings: { ...fw1.settings, commitsRarely: true } });
   fw1.kernel.born(flowOf({ state: SYN_SENT, status: Status.confirmed }));
   fw1.kernel.changed(flowOf({ state: SYN_RECV, status: Status.confirmed | Status.seenReply }));
   fw1.kernel.changed(flowOf());
@@ -40,11 +40,11 @@ it('the main thread gets one record for all changes of a short connection', asyn
 });
 
 it.each([
-  ['a reader', ({ path }) => path.onMessage({ kind: 'catch-up', id: 2 })],
-  ['a move', ({ path }) => path.onMessage({ kind: 'hurry' })],
+  ['a reader', ({ loop }) => loop.onMessage({ kind: 'catch-up', id: 2 })],
+  ['a move', ({ loop }) => loop.onMessage({ kind: 'hurry' })],
   [
     'a change of the cluster',
-    ({ path, settings }) => path.onMessage({ kind: 'settings', settings }),
+    ({ loop, settings }) => loop.onMessage({ kind: 'settings', settings }),
   ],
   ['a delete', ({ kernel }) => kernel.died(flowOf())],
   ["the tuple's next handshake", ({ kernel }) => kernel.changed(flowOf({ state: SYN_RECV }))],

@@ -7,10 +7,10 @@ import {
   type LookupBy,
 } from '../../ports.ts';
 
-/** The node's end of an ordered channel to its `DataPath`. Messages survive a structured clone. */
-export interface PathChannel {
-  post(message: ToPath): void;
-  listen(listener: (message: FromPath) => void): void;
+/** The node's end of an ordered channel to its `DataLoop`. Messages survive a structured clone. */
+export interface DataChannel {
+  post(message: ToDataThread): void;
+  listen(listener: (message: FromDataThread) => void): void;
 }
 
 export interface GroupSettings {
@@ -36,8 +36,8 @@ export interface GroupSettings {
   readonly isTableFull: boolean;
 }
 
-/** All that the data path knows of the cluster. */
-export interface PathSettings {
+/** All that the data thread knows of the cluster. */
+export interface DataSettings {
   /** This node's place among the members. */
   readonly number: number;
   /** How many members have a kernel. */
@@ -62,10 +62,10 @@ export interface PathSettings {
 export const noteFactor = 16;
 
 /** These are answered by a `done` with their id. */
-export type PathRequest =
+export type DataRequest =
   | { readonly kind: 'start'; readonly options: ReplicatorOptions; readonly index: number }
   | { readonly kind: 'write'; readonly records: Uint8Array; readonly outageSeconds?: number | null }
-  /** Expectations, with the tag `PathEvent.expected` or `unexpected`. */
+  /** Expectations, with the tag `DataEvent.expected` or `unexpected`. */
   | { readonly kind: 'expect'; readonly records: Uint8Array }
   | { readonly kind: 'lookup'; readonly by: LookupBy; readonly records: Uint8Array }
   /** The keys of flows in mode `delayed` that are due. */
@@ -85,13 +85,13 @@ export interface Commit {
 /** A flow's key as text, whether it is revoked from now on, and the applied index at the delete. Release 0.5.0 has stored no index. */
 export type KeyChange = readonly [key: string, isRevoked: boolean, index?: number];
 
-export type ToPath =
-  | (PathRequest & { readonly id: number })
+export type ToDataThread =
+  | (DataRequest & { readonly id: number })
   | Commit
   | { readonly kind: 'watch'; readonly isOn: boolean }
   | { readonly kind: 'revoked'; readonly changes: readonly KeyChange[] }
   | { readonly kind: 'restored'; readonly index: number }
-  | { readonly kind: 'settings'; readonly settings: PathSettings }
+  | { readonly kind: 'settings'; readonly settings: DataSettings }
   | { readonly kind: 'addresses'; readonly group: number; readonly roles: AddressRoles }
   | { readonly kind: 'options'; readonly options: ReplicatorOptions }
   | { readonly kind: 'peer'; readonly bytes: Uint8Array }
@@ -105,7 +105,7 @@ export type ToPath =
  * A record's tag in `events` is one of these, plus `portIdFactor` times the port id of the program that caused it. Its value is the
  * generation if it opens a connection for the log, and otherwise 0.
  */
-export const PathEvent = {
+export const DataEvent = {
   ...KernelEventKind,
   /** A look-up has completed a new flow. */
   found: 4,
@@ -133,7 +133,7 @@ export const withheld = -1;
 export const releaseReasons = ['deadline', 'no-quorum', 'not-active', 'table-full'] as const;
 
 /** Increments of the `ReplicatorCounters` with these names. */
-export class PathCounts {
+export class DataCounts {
   malformedMessages = 0;
   lookups = 0;
   earlyCopies = 0;
@@ -157,10 +157,10 @@ export class PathCounts {
   mergedEvents = 0;
 }
 
-export interface PathEvents {
+export interface DataEvents {
   readonly kind: 'events';
   readonly records: Uint8Array;
-  readonly counts: PathCounts;
+  readonly counts: DataCounts;
   /** A packet waits for the commit. */
   readonly isUrgent: boolean;
   /** Whether packets have changed a flow here that another node has yet to commit. */
@@ -168,12 +168,12 @@ export interface PathEvents {
 }
 
 /** For each flow of a `write`, a `Verdict` or a negative errno. Errnos for an `expect`. For a `lookup`, entries with their positions as tags, and the value 1 if they are ahead of the log. */
-export type PathResult = Int32Array | Uint8Array | null;
+export type DataResult = Int32Array | Uint8Array | null;
 
-export type FromPath =
-  | PathEvents
+export type FromDataThread =
+  | DataEvents
   | { readonly kind: 'overrun'; readonly times: number }
-  | { readonly kind: 'done'; readonly id: number; readonly result: PathResult | Error }
-  /** A message for a firewall to which the data path has no link. `id` is that of a request, or 0. */
+  | { readonly kind: 'done'; readonly id: number; readonly result: DataResult | Error }
+  /** A message for a firewall to which the data thread has no link. `id` is that of a request, or 0. */
   | { readonly kind: 'send'; readonly to: string; readonly bytes: Uint8Array; readonly id: number }
   | { readonly kind: 'linked'; readonly to: string };

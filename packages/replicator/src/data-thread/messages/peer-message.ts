@@ -55,7 +55,7 @@ export interface Header {
   readonly index: number;
 }
 
-export interface PathMessage extends Header {
+export interface DataMessage extends Header {
   readonly body: Uint8Array;
 }
 
@@ -63,12 +63,12 @@ export interface PathMessage extends Header {
 const firstByte = 2;
 const fixedBytes = 24;
 
-export function isPathMessage(bytes: Uint8Array): boolean {
+export function isDataMessage(bytes: Uint8Array): boolean {
   return bytes[0] === firstByte;
 }
 
 /** It empties a writer. */
-export function encodePathMessage(header: Header, body: RecordWriter | Uint8Array): Uint8Array {
+export function encodeDataMessage(header: Header, body: RecordWriter | Uint8Array): Uint8Array {
   const nameBytes = Buffer.byteLength(header.from);
   const start = fixedBytes + nameBytes;
   const bytes = 'take' in body ? body.take(start) : Buffer.allocUnsafe(start + body.length);
@@ -85,7 +85,7 @@ export function encodePathMessage(header: Header, body: RecordWriter | Uint8Arra
 }
 
 /** @throws {FlowCodecError} */
-export function decodePathMessage({ buffer, byteOffset, length }: Uint8Array): PathMessage {
+export function decodeDataMessage({ buffer, byteOffset, length }: Uint8Array): DataMessage {
   const bytes = Buffer.from(buffer, byteOffset, length);
   const start = fixedBytes + (bytes[3] ?? 0);
   if (length < start) throw new FlowCodecError(length, 'message is cut short');

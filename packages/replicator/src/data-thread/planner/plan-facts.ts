@@ -30,7 +30,7 @@ export const Reason = {
   copy: 13,
 } as const;
 
-/** What the data path knows about a key, apart from the table. */
+/** What the data thread knows about a key, apart from the table. */
 export interface Known {
   readonly record: Readonly<Pending> | undefined;
   /** The flow of `record`. */
@@ -65,7 +65,7 @@ export interface Found {
 }
 
 export interface Role extends Omit<GroupSettings, 'active' | 'isMaster' | 'isTableFull'> {
-  /** Unless they are complete, packets may have made entries that the data path does not know. A start counts as a loss. */
+  /** Unless they are complete, packets may have made entries that the data thread does not know. A start counts as a loss. */
   readonly events: 'complete' | 'losing' | 'lost';
   readonly isSteered: boolean;
   /** For how long this daemon has had the present tenure. */

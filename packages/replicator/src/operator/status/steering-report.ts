@@ -28,10 +28,10 @@ export function steeringStatusOf({ map, owners, tiedBuckets }: Steering): Steeri
 
 /** A member that is not connected has another problem. */
 export function steeringProblems(node: string, steering: Steering): Problem[] {
-  const { kernel, map, paths, connected, fault, owners, unusedLinks } = steering;
+  const { kernel, map, probes, connected, fault, owners, unusedLinks } = steering;
   if (kernel.error !== null)
     return [problem('steering-failed', node, `${node} cannot steer: ${kernel.error}.`)];
-  const peers = paths.peers.filter(({ member }) => connected.includes(member.id));
+  const peers = probes.peers.filter(({ member }) => connected.includes(member.id));
   const odd = peers.find(({ member }) => member.macs.length !== kernel.links.length)?.member;
   if (odd && kernel.links.length > 0) {
     const text = `The section steering lists ${kernel.links.length} interfaces on ${node}, and ${odd.macs.length} on ${odd.id}.`;
