@@ -9,7 +9,7 @@ import type { VrrpLine, VrrpLineState } from './vrrp-line.ts';
 export type VrrpState = VrrpLineState | 'UNKNOWN';
 
 /** What a follower knows at one moment. */
-export interface VrrpLevel {
+export interface VrrpReading {
   readonly state: VrrpState;
   /** True from the first sign of MASTER on: the state, any instance of the group, or a virtual
    * address on this node. It may be true while `state` is still BACKUP. */
@@ -34,12 +34,12 @@ export interface VrrpFollowerDependencies {
 
 /** Events of {@link VrrpFollower}. */
 export interface VrrpFollowerEvents {
-  change: [level: VrrpLevel, before: VrrpLevel];
+  change: [reading: VrrpReading, before: VrrpReading];
 }
 
 /**
  * Follows one VRRP group or instance. Lines are hints (keepalived drops them when the FIFO is full,
- * and says nothing at a restart of the reader), so what it offers is a level: the newest line, unless
+ * and says nothing at a restart of the reader), so what it offers is a state: the newest line, unless
  * the addresses contradict it for longer than `settleMs`; then the addresses decide (rule A5). A line
  * alone does not end MASTER while an address is here: keepalived removes it first.
  */
@@ -51,7 +51,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
   readonly #onLine = (line: VrrpLine): void => this.#takeLine(line);
   #said: VrrpLineState | null = null;
   #overruled = false;
-  #level: VrrpLevel = { state: 'UNKNOWN', mastering: false };
+  #reading: VrrpReading = { state: 'UNKNOWN', mastering: false };
   #settling: NodeJS.Timeout | null = null;
   /** Runs while nothing but an instance says MASTER. */
   #hinting: NodeJS.Timeout | null = null;
@@ -66,14 +66,14 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
   }
 
   get state(): VrrpState {
-    return this.#level.state;
+    return this.#reading.state;
   }
 
   get mastering(): boolean {
-    return this.#level.mastering;
+    return this.#reading.mastering;
   }
 
-  /** Begins to follow; the level that the addresses tell is there when it returns. */
+  /** Begins to follow; the reading that the addresses tell is there when it returns. */
   start(): void {
     if (this.#unsubscribe !== null) return;
     this.#dependencies.lines.on('line', this.#onLine);
@@ -88,7 +88,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
     this.#update();
   }
 
-  /** Stops following; the level stays what it was. */
+  /** Stops following; the reading stays what it was. */
   stop(): void {
     this.#dependencies.lines.off('line', this.#onLine);
     this.#unsubscribe?.();
@@ -144,7 +144,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
       return present ? 'MASTER' : 'BACKUP';
     }
     if (this.#overruled) return present === true ? 'MASTER' : 'BACKUP';
-    return present === true && this.#level.state === 'MASTER' ? 'MASTER' : this.#said;
+    return present === true && this.#reading.state === 'MASTER' ? 'MASTER' : this.#said;
   }
 
   /** @returns null if there is nothing to go by */
@@ -185,10 +185,10 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
     this.#settling = null;
   }
 
-  #move(level: VrrpLevel): void {
-    const before = this.#level;
-    if (level.state === before.state && level.mastering === before.mastering) return;
-    this.#level = level;
-    this.emit('change', level, before);
+  #move(reading: VrrpReading): void {
+    const before = this.#reading;
+    if (reading.state === before.state && reading.mastering === before.mastering) return;
+    this.#reading = reading;
+    this.emit('change', reading, before);
   }
 }

@@ -200,7 +200,7 @@ export interface ReconcilerOptions {
   readonly rearmAfterMasterMs: number;
   /** Flows not replicated yet whose end is remembered from dump to dump (rule K4); a power of two. */
   readonly deadlinesRemembered: number;
-  /** How long a node must have been BACKUP and level before its kernel is cleaned (rule K10). */
+  /** How long a node must have been BACKUP and in sync before its kernel is cleaned (rule K10). */
   readonly cleanAfterBackupMs: number;
   /** Flows that one round may find to be too many before it leaves the rest to the next; their keys take 20 to 50 bytes each. */
   readonly deletesMax: number;

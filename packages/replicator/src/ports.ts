@@ -294,7 +294,7 @@ export interface VrrpPriority {
   readonly weight: number;
 }
 
-/** Who carries the traffic, as a level (rule A5): VRRP's word, or without VRRP the leader's role. */
+/** Who carries the traffic, as a state and not as events (rule A5): VRRP's word, or without VRRP the leader's role. */
 export interface Activity {
   readonly state: VrrpState;
   /** First sign of MASTER: an instance of the group, or a virtual address on this node (rule K8). */

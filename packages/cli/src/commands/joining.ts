@@ -8,7 +8,7 @@ import { jsonText } from '../output/table.ts';
 
 const POLL_MS = 200;
 
-/** `members add NODE ADDRESS --wait SECONDS`: adds it, says how far it has come, and returns when it is level; 4 if that takes longer. */
+/** `members add NODE ADDRESS --wait SECONDS`: adds it, says how far it has come, and returns when it is in sync; 4 if that takes longer. */
 export function addMemberAndWait(id: string, address: string, seconds: string): Run {
   const limitSeconds = Number(seconds);
   if (seconds.trim() === '' || !(limitSeconds >= 0)) {
@@ -20,10 +20,10 @@ export function addMemberAndWait(id: string, address: string, seconds: string): 
     const deadlineMs = performance.now() + limitSeconds * 1000;
     for (let shown = ''; ; await sleep(POLL_MS)) {
       const status = await client.status();
-      const { isLevel, text } = progressOf(id, goalIndex, status);
+      const { isCaughtUp, text } = progressOf(id, goalIndex, status);
       if (text !== shown) terminal.err(`${text}\n`);
       shown = text;
-      if (isLevel) {
+      if (isCaughtUp) {
         await terminal.out(json ? jsonText(status.members) : membersText(status.members));
         return EXIT.done;
       }
@@ -40,15 +40,15 @@ function progressOf(
   id: string,
   goalIndex: number,
   { members }: NodeStatus,
-): { isLevel: boolean; text: string } {
+): { isCaughtUp: boolean; text: string } {
   const member = members.find((one) => one.id === id);
-  if (member === undefined) return { isLevel: false, text: `${id} is not a member` };
+  if (member === undefined) return { isCaughtUp: false, text: `${id} is not a member` };
   const { level, witness, role } = member;
   const hasLog = hasReached(member, goalIndex);
-  // Only who has the log gets a vote, and only who has said so himself is level: who leads, and who is asked, does not matter.
+  // Only who has the log gets a vote, and only who has said so himself is in sync: who leads, and who is asked, does not matter.
   const isComplete = witness ? (hasLog ?? role !== 'learner') : level && hasLog !== false;
-  if (isComplete) return { isLevel: true, text: `${id} has caught up` };
-  return { isLevel: false, text: `${id} ${hasLog ? kernelText : logText(member, goalIndex)}` };
+  if (isComplete) return { isCaughtUp: true, text: `${id} has caught up` };
+  return { isCaughtUp: false, text: `${id} ${hasLog ? kernelText : logText(member, goalIndex)}` };
 }
 
 const kernelText = 'has the log and is loading the flows into its kernel';

@@ -13,7 +13,7 @@ const sortedAtOnceMax = 1_024;
 
 /**
  * The one order that all chains share which differ only in ways that no packet can notice. Each rule moves up to the last one that
- * must precede it, and the rules of each such level are sorted.
+ * must precede it, and the rules of each such tier are sorted.
  *
  * @param rewritesHeaders a rule of this table changes addresses or ports, and lets the packet continue
  */
@@ -22,10 +22,10 @@ export function* canonicalOrder(
   rewritesHeaders: boolean,
 ): Generator<void, Step[]> {
   const isShort = steps.length <= pairwiseRulesMax;
-  const levels: (Step & { readonly ranges: PacketRanges | null })[][] = [];
+  const tiers: (Step & { readonly ranges: PacketRanges | null })[][] = [];
   for (const { rule, text } of steps) {
     const ranges = isShort ? rangesOf(rule) : null;
-    const commutes = (other: (typeof levels)[0][0]): boolean => {
+    const commutes = (other: (typeof tiers)[0][0]): boolean => {
       const areFinal = rule.effect === 'final' && other.rule.effect === 'final';
       if (areFinal && rule.action === other.rule.action) return true;
       for (const [field, own] of ranges ?? []) {
@@ -37,13 +37,13 @@ export function* canonicalOrder(
       }
       return false;
     };
-    const at = 1 + levels.findLastIndex((it) => !(isShort ? it.every(commutes) : commutes(it[0]!)));
-    levels[at] ??= [];
-    levels[at].push({ rule, text, ranges });
+    const at = 1 + tiers.findLastIndex((it) => !(isShort ? it.every(commutes) : commutes(it[0]!)));
+    tiers[at] ??= [];
+    tiers[at].push({ rule, text, ranges });
     yield;
   }
   const ordered: Step[] = [];
-  for (const level of levels) for (const step of yield* sorted(level)) ordered.push(step);
+  for (const tier of tiers) for (const step of yield* sorted(tier)) ordered.push(step);
   return ordered;
 }
 

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { VrrpFollower, type VrrpLine } from '../../src/index.ts';
 import type { VrrpFollowerOptions } from '../../src/options.ts';
-import type { VrrpLevel } from '../../src/vrrp-follower.ts';
+import type { VrrpReading } from '../../src/vrrp-follower.ts';
 import { parseVrrpLine } from '../../src/vrrp-line.ts';
 
 const VIP = '192.168.0.100';
@@ -10,7 +10,7 @@ const lines = new EventEmitter<{ line: [VrrpLine] }>();
 let addresses: string[];
 let notify: () => void;
 let follower: VrrpFollower;
-let levels: VrrpLevel[];
+let levels: VrrpReading[];
 
 function follow(options: Partial<VrrpFollowerOptions> = {}): void {
   follower = new VrrpFollower(

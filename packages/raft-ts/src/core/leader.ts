@@ -152,7 +152,7 @@ function confirmReads(state: RaftState): void {
   for (const read of state.reads.confirm(confirmedRound(state))) state.readStates.push(read);
 }
 
-/** Dissertation 3.10: bring the target level, then ask it to campaign at once. */
+/** Dissertation 3.10: bring the target up to date, then ask it to campaign at once. */
 export function transferLeadership(state: RaftState, target: NodeId): TransferRefusal | null {
   if (state.role !== 'leader') return 'not-leader';
   if (target === state.id) return 'self';

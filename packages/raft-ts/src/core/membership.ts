@@ -10,7 +10,7 @@ import { type ClusterConfig, type Entry, EntryType, type Index, type NodeId } fr
 export interface MembershipChange {
   /** New members that get the log and have no vote: ids to `host:port`. */
   readonly add?: Readonly<Record<NodeId, string>>;
-  /** Learners that become voters; each must be level with the leader. */
+  /** Learners that become voters; each must be up to date with the leader. */
   readonly promote?: readonly NodeId[];
   /** Members that leave, voters or learners. */
   readonly remove?: readonly NodeId[];
@@ -29,14 +29,14 @@ export interface MembershipRefusal {
     | 'not-ready'
     | 'in-progress'
     | 'conflict'
-    | 'not-level'
+    | 'lagging'
     | 'invalid';
-  /** What is wrong with the change, for `invalid` and `not-level`; else empty. */
+  /** What is wrong with the change, for `invalid` and `lagging`; else empty. */
   readonly detail: string;
 }
 
-/** A learner that lacks at most this many entries of what is committed counts as level: the rest is on its way. */
-export const levelLagEntriesMax = 1000;
+/** A learner that lacks at most this many entries of what is committed counts as up to date: the rest is on its way. */
+export const caughtUpLagEntriesMax = 1000;
 
 interface PlainChange {
   readonly added: Readonly<Record<NodeId, string>>;
@@ -119,7 +119,7 @@ function laggardOf(state: RaftState, promoted: readonly NodeId[]): NodeId | unde
   return promoted.find((id) => {
     const peer = state.progress.get(id);
     if (peer === undefined || peer.state !== 'replicate') return true;
-    return peer.match + levelLagEntriesMax < state.commit;
+    return peer.match + caughtUpLagEntriesMax < state.commit;
   });
 }
 
@@ -142,7 +142,7 @@ function refusalOf(
   const problem = problemOf(state.config, change);
   if (problem !== null) return refused('invalid', problem);
   const laggard = laggardOf(state, change.promoted);
-  return laggard === undefined ? null : refused('not-level', laggard);
+  return laggard === undefined ? null : refused('lagging', laggard);
 }
 
 function proposeConfig(state: RaftState, config: ClusterConfig): Entry {

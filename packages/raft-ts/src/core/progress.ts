@@ -39,7 +39,7 @@ export class Progress {
     this.inflights = inflights;
   }
 
-  /** The log alone cannot bring this member level. */
+  /** The log alone cannot bring this member up to date. */
   get needsSnapshot(): boolean {
     return this.state === 'snapshot' || (this.wantedSnapshot ?? 0) > 0;
   }
@@ -104,7 +104,7 @@ export class Progress {
   snapshotEnded(isSent: boolean): void {
     this.isSnapshotRequested = false;
     this.wantedSnapshot = null;
-    // Whose log is level needs nothing behind the snapshot: the log there is free to go.
+    // Whose log is up to date needs nothing behind the snapshot: the log there is free to go.
     if (!isSent || this.state !== 'snapshot') this.pendingSnapshot = 0;
     if (this.state !== 'snapshot') return;
     this.becomeProbe();

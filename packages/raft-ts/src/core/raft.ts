@@ -149,7 +149,7 @@ export class RaftCore {
     readIndex(this.#state, id);
   }
 
-  /** Hands leadership to `target` once it is level; given up after one election timeout. Null when it was begun. */
+  /** Hands leadership to `target` once it is up to date; given up after one election timeout. Null when it was begun. */
   transferLeadership(target: NodeId): TransferRefusal | null {
     return transferLeadership(this.#state, target);
   }

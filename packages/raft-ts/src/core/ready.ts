@@ -10,7 +10,7 @@ export interface SoftState {
   readonly term: Term;
 }
 
-/** A member that only a snapshot can bring level; report what became of it with `reportSnapshot`. */
+/** A member that only a snapshot can bring up to date; report what became of it with `reportSnapshot`. */
 export interface SnapshotDue {
   readonly to: NodeId;
   /** The snapshot must reach at least this far. */

@@ -20,7 +20,7 @@ export class CompactionLimit {
     this.#parts = parts;
   }
 
-  /** Highest index that may go: applied here, and not needed to bring a member level or to know who is one. */
+  /** Highest index that may go: applied here, and not needed to bring a member up to date or to know who is one. */
   get index(): Index {
     const { core } = this.#parts;
     const known = Math.min(core.state.applied, this.#spared, this.#configLimit);

@@ -80,7 +80,7 @@ export function membershipError(refusal: MembershipRefusal, leader: string | nul
       return new NotLeaderError(leader);
     case 'conflict':
       return new ConfigConflictError();
-    case 'not-level':
+    case 'lagging':
       return new LearnerNotLevelError(refusal.detail);
     case 'invalid':
       return new InvalidMembershipError(refusal.detail);

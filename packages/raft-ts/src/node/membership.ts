@@ -84,7 +84,7 @@ export class Membership {
     const { electionTimeoutMsMin, electionTimeoutMsMax } = this.#options.timing;
     return new Promoter(
       {
-        ...{ isWanted, levelMsMax: electionTimeoutMsMin, retryMsMin: electionTimeoutMsMax },
+        ...{ isWanted, catchUpMsMax: electionTimeoutMsMin, retryMsMin: electionTimeoutMsMax },
         ...{ roundsMax: promotionRoundsMax, roundMsMax: promotionRoundMsMax },
         retryMsMax: promotionRetryMsMax,
       },

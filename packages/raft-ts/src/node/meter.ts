@@ -7,7 +7,7 @@ export interface Waiting {
   readonly reads: number;
 }
 
-type Level =
+type GaugeName =
   | 'proposalsWaiting'
   | 'readsWaiting'
   | 'uncommittedBytes'
@@ -19,7 +19,7 @@ export class Meter {
   readonly #core: Pick<RaftCore, 'state'>;
   readonly #metrics: RaftMetrics;
   readonly #counted = { electionsTotal: 0, electionsWonTotal: 0, quorumLossesTotal: 0 };
-  readonly #levels: Partial<Record<Level, number>> = {};
+  readonly #gauges: Partial<Record<GaugeName, number>> = {};
 
   constructor(metrics: RaftMetrics, core: Pick<RaftCore, 'state'>) {
     this.#metrics = metrics;
@@ -43,8 +43,8 @@ export class Meter {
     this.#counted[name] = total;
   }
 
-  #set(name: Level, value: number): void {
-    if (value !== this.#levels[name]) this.#metrics[name].set(value);
-    this.#levels[name] = value;
+  #set(name: GaugeName, value: number): void {
+    if (value !== this.#gauges[name]) this.#metrics[name].set(value);
+    this.#gauges[name] = value;
   }
 }

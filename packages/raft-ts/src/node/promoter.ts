@@ -6,9 +6,9 @@ import type { Clock } from '../ports.ts';
 export interface PromoterOptions {
   /** Which learners are to become voters. */
   readonly isWanted: (id: NodeId) => boolean;
-  /** A learner is level when it gets what was committed at a moment within this time, as an election takes no less. */
-  readonly levelMsMax: number;
-  /** Rounds in which a learner must become level. */
+  /** A learner is up to date when it gets what was committed at a moment within this time, as an election takes no less. */
+  readonly catchUpMsMax: number;
+  /** Rounds in which a learner must become up to date. */
   readonly roundsMax: number;
   /** Longest round: a learner that needs longer is too slow, or something is wrong. */
   readonly roundMsMax: number;
@@ -45,7 +45,7 @@ interface Attempt {
 }
 
 /**
- * Makes learners voters when they are level (dissertation, section 4.2.1): in each round a learner gets what was committed
+ * Makes learners voters when they are up to date (dissertation, section 4.2.1): in each round a learner gets what was committed
  * at the round's beginning. When one takes no longer than an election would, the learner holds up nobody as a voter. One that
  * is still too slow after `roundsMax` rounds, or not heard of, is left alone for a while.
  */
@@ -59,7 +59,7 @@ export class Promoter {
     this.#dependencies = dependencies;
   }
 
-  /** To be called often compared with `levelMsMax`. */
+  /** To be called often compared with `catchUpMsMax`. */
   onTick(): void {
     const { core, clock } = this.#dependencies;
     if (core.state.role !== 'leader') {
@@ -80,19 +80,19 @@ export class Promoter {
 
   #begin(id: NodeId): Attempt {
     // A member that was just added has not been heard of yet.
-    const waitUntilMs = this.#dependencies.clock.nowMs() + this.#options.levelMsMax;
+    const waitUntilMs = this.#dependencies.clock.nowMs() + this.#options.catchUpMsMax;
     const attempt = { round: null, waitUntilMs, failures: 0, isPromoting: false };
     this.#attempts.set(id, attempt);
     return attempt;
   }
 
   #proceed(id: NodeId, attempt: Attempt, matchIndex: Index): void {
-    const { levelMsMax, roundsMax, roundMsMax } = this.#options;
+    const { catchUpMsMax, roundsMax, roundMsMax } = this.#options;
     attempt.round ??= this.#newRound(1);
     const { number, target, startMs } = attempt.round;
     const tookMs = this.#dependencies.clock.nowMs() - startMs;
     const isOver = matchIndex >= target;
-    if (isOver && tookMs <= levelMsMax) this.#promote(id, attempt);
+    if (isOver && tookMs <= catchUpMsMax) this.#promote(id, attempt);
     else if (tookMs > roundMsMax || (isOver && number >= roundsMax)) {
       this.#giveUp(id, attempt, 'too-slow');
     } else if (isOver) attempt.round = this.#newRound(number + 1);

@@ -17,7 +17,7 @@ export interface RaftEvents {
   config: readonly [config: ClusterConfig];
   /** A learner has become a voter by itself (`autoPromote`). */
   learnerPromoted: readonly [id: NodeId];
-  /** A learner does not get level; it is tried again later. */
+  /** A learner does not get up to date; it is tried again later. */
   promotionGivenUp: readonly [id: NodeId, why: GivenUpReason];
   /** A snapshot of the own state is durable. */
   snapshotCreated: readonly [meta: SnapshotMeta];

@@ -71,7 +71,7 @@ class WatchedReader implements SnapshotReader {
 }
 
 /**
- * The leader's snapshots on their way to members that the log cannot bring level. What was begun is sent to its end: newer
+ * The leader's snapshots on their way to members that the log cannot bring up to date. What was begun is sent to its end: newer
  * snapshots that are taken meanwhile do not restart it, and after a break the same one is sent again, so that the receiver
  * can go on where it was.
  */

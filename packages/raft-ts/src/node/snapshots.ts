@@ -28,7 +28,7 @@ export class Snapshots {
     return this.#context.store.current;
   }
 
-  /** Members that the log does not reach can be brought level, so it may be cut without regard to them. */
+  /** Members that the log does not reach can be brought up to date, so it may be cut without regard to them. */
   get canSend(): boolean {
     return this.#context.transport.sendSnapshot !== undefined;
   }

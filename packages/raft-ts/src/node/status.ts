@@ -34,7 +34,7 @@ export interface RaftStatus {
   readonly configId: Index;
   /** A leader with a quorum, or a follower that heard its leader, within an election timeout. */
   readonly quorum: boolean;
-  /** The vote is restricted until a leader has brought this member level (rule L3). */
+  /** The vote is restricted until a leader has brought this member up to date (rule L3). */
   readonly tornLog: boolean;
   readonly members: readonly MemberStatus[];
   /** Why the member has stopped, or null. */

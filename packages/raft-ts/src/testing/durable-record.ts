@@ -20,7 +20,7 @@ export class DurableRecord {
     return Math.max(0, this.#terms.length - 1);
   }
 
-  /** A torn group was cut, and no leader has brought the member level since. */
+  /** A torn group was cut, and no leader has brought the member up to date since. */
   get isTorn(): boolean {
     return this.#isTorn;
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { levelLagEntriesMax } from '../../src/core/membership.ts';
+import { caughtUpLagEntriesMax } from '../../src/core/membership.ts';
 import type { Term } from '../../src/core/types.ts';
 import { CoreBench, ofKind } from '../unit/core-bench.ts';
 import {
@@ -112,7 +112,7 @@ describe('Raft paper 6 and dissertation 4: membership changes', () => {
   });
 
   it('promotes a learner only when it is level', () => {
-    const log: Term[] = Array.from({ length: levelLagEntriesMax + 5 }, () => 1);
+    const log: Term[] = Array.from({ length: caughtUpLagEntriesMax + 5 }, () => 1);
     const bench = new CoreBench({ config: { ...bootstrap, learners: ['d'] }, log }).lead('b', 'c');
     const { lastIndex } = bench.core.state.log;
     for (const id of ['b', 'c']) bench.acknowledge(id, lastIndex);
@@ -120,7 +120,7 @@ describe('Raft paper 6 and dissertation 4: membership changes', () => {
     expect(refusal(bench, { promote: ['d'] })).toBe('not-level d');
     bench.acknowledge('d', 5);
     expect(refusal(bench, { promote: ['d'] })).toBe('not-level d');
-    bench.acknowledge('d', lastIndex - levelLagEntriesMax);
+    bench.acknowledge('d', lastIndex - caughtUpLagEntriesMax);
     expect(refusal(bench, { promote: ['d'] })).toBe('begun');
   });
 });

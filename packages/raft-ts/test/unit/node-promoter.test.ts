@@ -61,7 +61,7 @@ class Bench {
   answer: () => Promise<ClusterConfig> = () => Promise.resolve(this.state.config);
   readonly #promoter = new Promoter(
     {
-      ...{ isWanted: () => true, levelMsMax: 300, roundsMax: 3, roundMsMax: 5_000 },
+      ...{ isWanted: () => true, catchUpMsMax: 300, roundsMax: 3, roundMsMax: 5_000 },
       ...{ retryMsMin: 1_000, retryMsMax: 3_000 },
     },
     {

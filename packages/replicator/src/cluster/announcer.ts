@@ -54,9 +54,9 @@ export class Announcer {
     if (!isSettled) tasks.run('member', () => this.#announce(own));
     // Another node's activation may follow the announcement at once, and would empty the table. So a restored node sends both together.
     const hasFlows = own.isRestored || (own.isInSync && isSettled);
-    if (hasFlows && !state.isLevel(node, kernelIncarnation)) {
-      const command = encodeCommand({ kind: CommandKind.level, node, kernelIncarnation });
-      tasks.run('level', () => consensus.propose(command));
+    if (hasFlows && !state.hasSynced(node, kernelIncarnation)) {
+      const command = encodeCommand({ kind: CommandKind.synced, node, kernelIncarnation });
+      tasks.run('synced', () => consensus.propose(command));
     }
   }
 

@@ -17,7 +17,7 @@ export interface RollCallDependencies {
 }
 
 /**
- * Rule K9: before a node whose own kernel has never been level activates, every member in contact says which kernel it has
+ * Rule K9: before a node whose own kernel has never been in sync activates, every member in contact says which kernel it has
  * now. What is committed of them may be of a kernel that is gone: after a power cut of all machines nobody has the flows
  * of the table any more, and nobody may raise them.
  */
@@ -40,7 +40,7 @@ export class RollCall {
   async run(): Promise<number> {
     const { node, kernelIncarnation, answerMs } = this.#options;
     const { consensus, state, clock } = this.#dependencies;
-    if (state.isLevel(node, kernelIncarnation)) return 0;
+    if (state.hasSynced(node, kernelIncarnation)) return 0;
     await consensus.propose(encodeCommand({ kind: CommandKind.rollCall, node }));
     await until(clock, () => this.#isComplete(), { timeoutMs: answerMs });
     return this.#calledIndex;
@@ -52,18 +52,18 @@ export class RollCall {
   }
 
   /**
-   * One that vouches for the table is enough. Who was level is waited for also if this node does not reach it: it may be in contact
+   * One that vouches for the table is enough. Who was in sync is waited for also if this node does not reach it: it may be in contact
    * with the leader, and only a leader knows.
    */
   #isComplete(): boolean {
     const { node, kernelIncarnation } = this.#options;
     const { consensus, state } = this.#dependencies;
     const rollCallIndex = this.#calledIndex;
-    if (state.hasLevelKernel({ node, kernelIncarnation, rollCallIndex })) return true;
+    if (state.hasSyncedKernel({ node, kernelIncarnation, rollCallIndex })) return true;
     const { role, members } = consensus.status();
     return members.every(({ id, reachable }) => {
       const said = state.member(id);
-      const isAwaited = reachable || (role !== 'leader' && said?.level === true);
+      const isAwaited = reachable || (role !== 'leader' && said?.synced === true);
       return id === node || !isAwaited || (said?.announcedIndex ?? 0) > rollCallIndex;
     });
   }

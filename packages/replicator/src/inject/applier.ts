@@ -137,7 +137,7 @@ export class Applier {
   }
 
   /** All that this kernel lacked has been queued. */
-  confirmLevel(): void {
+  confirmInSync(): void {
     this.isBehind = false;
     this.#checkIdle();
   }

@@ -9,10 +9,10 @@ import type {
   AliveCommand,
   BatchCommand,
   FeatureCommand,
-  LevelCommand,
   LimitCommand,
   MemberCommand,
   ReleaseCommand,
+  SyncedCommand,
 } from './command.ts';
 import { FieldReader } from './field-reader.ts';
 import { SetTable } from './sets/set-table.ts';
@@ -51,8 +51,8 @@ export interface MemberState {
   readonly interfaces: readonly string[];
   /** Empty for a witness, which has none (rule V10). */
   readonly kernelIncarnation: string;
-  /** That kernel was level with the table at least once. */
-  readonly level: boolean;
+  /** That kernel was in sync with the table at least once. */
+  readonly synced: boolean;
   /** It said last that it may take the virtual address over. */
   readonly ready: boolean;
   /** Log index at which it last named its kernel; 0: not known. */
@@ -175,29 +175,29 @@ export class ClusterState {
       promoted: false,
       nextSequence: 1,
     });
-    this.#markLevel(command.node, command.kernelIncarnation);
+    this.#markSynced(command.node, command.kernelIncarnation);
     return accepted;
   }
 
-  /** Whether that member has said of that kernel that it was level with the table at least once. */
-  isLevel(id: string, kernelIncarnation: string): boolean {
+  /** Whether that member has said of that kernel that it was in sync with the table at least once. */
+  hasSynced(id: string, kernelIncarnation: string): boolean {
     const member = this.#members.get(id);
-    return member?.level === true && member.kernelIncarnation === kernelIncarnation;
+    return member?.synced === true && member.kernelIncarnation === kernelIncarnation;
   }
 
   /**
-   * Whether any kernel that was ever level is known to live: without one, nobody vouches for the table (rule K9). What the
+   * Whether any kernel that was ever in sync is known to live: without one, nobody vouches for the table (rule K9). What the
    * activating node had committed of a kernel that it no longer has does not count, nor does a member that has not named
    * its kernel since the roll call.
    */
-  hasLevelKernel(activating: {
+  hasSyncedKernel(activating: {
     readonly node: string;
     readonly kernelIncarnation: string;
     readonly rollCallIndex: number;
   }): boolean {
     const { node, rollCallIndex } = activating;
-    return this.members().some(({ id, level, kernelIncarnation, announcedIndex }) => {
-      if (!level) return false;
+    return this.members().some(({ id, synced, kernelIncarnation, announcedIndex }) => {
+      if (!synced) return false;
       if (id === node) return kernelIncarnation === activating.kernelIncarnation;
       return rollCallIndex === 0 || announcedIndex > rollCallIndex;
     });
@@ -238,7 +238,7 @@ export class ClusterState {
       floating: command.floating ?? [],
       interfaces: command.interfaces ?? [],
       kernelIncarnation: command.kernelIncarnation,
-      level: sameKernel && known.level,
+      synced: sameKernel && known.synced,
       ready: command.ready,
       announcedIndex: index,
       featureLevel: command.featureLevel,
@@ -246,11 +246,11 @@ export class ClusterState {
     return accepted;
   }
 
-  level(command: LevelCommand): Outcome {
+  synced(command: SyncedCommand): Outcome {
     const known = this.#members.get(command.node);
     if (known?.kernelIncarnation !== command.kernelIncarnation) return refused('stale-epoch');
-    if (known.level) return duplicate;
-    this.#markLevel(command.node, command.kernelIncarnation);
+    if (known.synced) return duplicate;
+    this.#markSynced(command.node, command.kernelIncarnation);
     return accepted;
   }
 
@@ -311,7 +311,7 @@ export class ClusterState {
     return group.epoch === command.epoch && group.node === command.node && !group.released;
   }
 
-  #markLevel(node: string, kernelIncarnation: string): void {
+  #markSynced(node: string, kernelIncarnation: string): void {
     const unknown = {
       addresses: [],
       floating: [],
@@ -321,7 +321,7 @@ export class ClusterState {
       featureLevel: 0,
     };
     const known = { ...unknown, ...this.#members.get(node) };
-    this.#members.set(node, { ...known, id: node, kernelIncarnation, level: true });
+    this.#members.set(node, { ...known, id: node, kernelIncarnation, synced: true });
   }
 
   /** Becomes what a snapshot holds; `other` is not used afterwards. */
@@ -359,7 +359,7 @@ export class ClusterState {
       m.id,
       m.addresses,
       m.kernelIncarnation,
-      m.level,
+      m.synced,
       m.announcedIndex,
       m.ready,
       m.featureLevel,
@@ -436,7 +436,7 @@ export class ClusterState {
         id,
         addresses,
         kernelIncarnation,
-        level,
+        synced,
         announcedIndex = 0,
         ready = false,
         saidLevel = 0,
@@ -444,7 +444,7 @@ export class ClusterState {
         interfaces = [],
       ] of members) {
         const said = { addresses, floating, interfaces, kernelIncarnation, announcedIndex, ready };
-        state.#members.set(id, { id, ...said, level, featureLevel: saidLevel });
+        state.#members.set(id, { id, ...said, synced, featureLevel: saidLevel });
       }
     } catch (cause) {
       if (cause instanceof ClusterStateFormatError) throw cause;

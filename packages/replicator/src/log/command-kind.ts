@@ -4,7 +4,7 @@ export const CommandKind = {
   activate: 2,
   release: 3,
   member: 4,
-  level: 5,
+  synced: 5,
   alive: 6,
   handover: 7,
   limit: 8,

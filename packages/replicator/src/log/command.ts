@@ -76,9 +76,9 @@ export interface MemberCommand {
   readonly interfaces?: readonly string[];
 }
 
-/** The kernel of that incarnation is level with the table (rule K9). */
-export interface LevelCommand {
-  readonly kind: typeof CommandKind.level;
+/** The kernel of that incarnation is in sync with the table (rule K9). */
+export interface SyncedCommand {
+  readonly kind: typeof CommandKind.synced;
   readonly node: string;
   readonly kernelIncarnation: string;
 }
@@ -128,7 +128,7 @@ export type Command =
   | ActivateCommand
   | ReleaseCommand
   | MemberCommand
-  | LevelCommand
+  | SyncedCommand
   | AliveCommand
   | MoveCommand
   | LimitCommand
@@ -186,7 +186,7 @@ function fieldsOf(command: Command): readonly unknown[] {
         command.floating ?? [],
         command.interfaces ?? [],
       ];
-    case CommandKind.level:
+    case CommandKind.synced:
       return [command.node, command.kernelIncarnation];
     case CommandKind.alive:
       return [
@@ -280,7 +280,7 @@ function commandOf(kind: number, read: FieldReader): Command {
         floating: read.texts('floating', []),
         interfaces: read.texts('interfaces', []),
       };
-    case CommandKind.level:
+    case CommandKind.synced:
       return { kind, node: read.text('node'), kernelIncarnation: read.text('kernelIncarnation') };
     case CommandKind.alive:
       return {

@@ -241,8 +241,8 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
         listener.onMembers(index);
         return outcome;
       }
-      case CommandKind.level:
-        return state.level(command);
+      case CommandKind.synced:
+        return state.synced(command);
       case CommandKind.limit:
         return state.limit(command);
       case CommandKind.handover:
@@ -349,7 +349,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
   #applyActivation(command: ActivateCommand, index: number): Outcome {
     const { state, listener, counters } = this.#dependencies;
     const before = state.group(command.group);
-    const vouched = state.hasLevelKernel(command);
+    const vouched = state.hasSyncedKernel(command);
     const outcome = state.activate(command, index);
     if (outcome.kind === 'accepted') counters.activationsAccepted += 1;
     if (outcome.kind === 'refused') counters.activationsRefused += 1;

@@ -191,7 +191,7 @@ export class Departure {
       return group.isActive && (group.gap !== 0 || isRecent || isPromotionDue(group));
     };
     if (!consensus.status().quorum || !groups.some(hasGap)) return false;
-    return this.#others('level').length > 0 && !this.#hasSuccessor();
+    return this.#others('synced').length > 0 && !this.#hasSuccessor();
   }
 
   /**
@@ -280,7 +280,7 @@ export class Departure {
   }
 
   /** The reachable members that VRRP or the routers could choose, and that are ready, or have been in sync. */
-  #others(quality: 'ready' | 'level'): readonly string[] {
+  #others(quality: 'ready' | 'synced'): readonly string[] {
     const { consensus, state, policy } = this.#dependencies;
     if (!policy.movesVips && !this.#isRouted) return [];
     const { members } = consensus.status();

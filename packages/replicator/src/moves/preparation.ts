@@ -100,9 +100,9 @@ export class Preparation {
       if (!(await until(clock, () => group.gap === 0, { timeoutMs: prepareMs }))) return;
       if (!(await group.settle(prepareMs))) return;
     } else if (command.targets.includes(node)) {
-      const isLevel = (): boolean =>
+      const isCaughtUp = (): boolean =>
         group.applier.kernelIndex >= this.#settledIndexes.get(request)!;
-      if (!(await until(clock, isLevel, { timeoutMs: prepareMs, lookMs: 5 }))) return;
+      if (!(await until(clock, isCaughtUp, { timeoutMs: prepareMs, lookMs: 5 }))) return;
     } else group.dispatch({ kind: 'transfer', isTarget: false });
     const answer = { kind: CommandKind.prepared, request, group: group.name, node } as const;
     await giveAnswer(answer, prepareMs, this.#dependencies);

@@ -230,7 +230,7 @@ export class Restore {
   /** An activation empties the table unless the log knows a kernel that has its flows. */
   get #isVouched(): boolean {
     const { node, kernelIncarnation } = this.#options;
-    return this.#isConfirmed || this.#context.state.isLevel(node, kernelIncarnation);
+    return this.#isConfirmed || this.#context.state.hasSynced(node, kernelIncarnation);
   }
 
   /** A firewall that has the flows may still fail before this one has got them, so it is watched until then. */

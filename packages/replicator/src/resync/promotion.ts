@@ -66,7 +66,7 @@ export class Promotion {
     this.#isFilling = true;
     try {
       await this.#fill(false, applier.isBehind);
-      if (isSameMode()) applier.confirmLevel();
+      if (isSameMode()) applier.confirmInSync();
     } catch (error) {
       logger.warn({ err: error }, 'this kernel lacks flows; it is tried again');
     }

@@ -199,7 +199,7 @@ export class Reconciler {
   #confirm(scan: Scan, truth: Truth, losses: number): void {
     const { applier, publish } = this.#context;
     if (this.flags === 'scanning') this.flags = 'current';
-    if (truth === 'table') applier.confirmLevel();
+    if (truth === 'table') applier.confirmInSync();
     else this.#holds = this.#holds === 'all' ? 'rest' : 'none';
     this.pace.plan(scan, truth);
     if (truth === 'table' && applier.ends.hasLeftovers) return;

@@ -14,7 +14,7 @@ export function heirs(
   const holders = new Set(state.groups().map(activeOf));
   const rank = ({ id, matchIndex }: ConsensusMember): readonly number[] => [
     Number(state.member(id)?.ready === true),
-    Number(state.member(id)?.level === true),
+    Number(state.member(id)?.synced === true),
     Number(holders.has(id)),
     matchIndex ?? 0,
   ];

@@ -198,7 +198,7 @@ export interface KernelLack {
 }
 
 /** The committed state, read only. */
-export type LogView = Pick<ClusterState, 'group' | 'groups' | 'member' | 'members' | 'isLevel'>;
+export type LogView = Pick<ClusterState, 'group' | 'groups' | 'member' | 'members' | 'hasSynced'>;
 
 /** The node's surroundings at the time of a step. The machine compares them with its state, so a missed notification only delays it. */
 export interface Facts {

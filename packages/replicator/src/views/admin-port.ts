@@ -143,7 +143,7 @@ export interface AdminPort {
   /** Those of the activations that changed the active node, newest last. */
   failovers(): readonly Failover[];
   /**
-   * Moves leadership and, where VRRP follows, the virtual addresses, once the target is level. With a traffic group only that moves, and
+   * Moves leadership and, where VRRP follows, the virtual addresses, once the target is in sync. With a traffic group only that moves, and
    * leadership only with the first one (rule A5). Rejects with an `RefusalError`.
    */
   transfer(target: string, group?: string | null): Promise<void>;

@@ -110,16 +110,16 @@ describe('what a removed member has said', () => {
     const state = new ClusterState();
     state.raiseFeatureLevel({ kind: CommandKind.feature, level: 1 });
     announce(state, 'fw2');
-    state.level({ kind: CommandKind.level, node: 'fw2', kernelIncarnation: 'boot' });
+    state.level({ kind: CommandKind.synced, node: 'fw2', kernelIncarnation: 'boot' });
     state.configure(both);
-    expect(state.member('fw2')).toMatchObject({ level: true, ready: true });
+    expect(state.member('fw2')).toMatchObject({ synced: true, ready: true });
     state.configure({ ...without, votersOutgoing: ['fw1', 'fw2'] });
     expect(state.member('fw2')).toBeDefined();
     state.configure(without);
     expect(state.member('fw2')).toBeUndefined();
     state.configure(again);
     announce(state, 'fw2');
-    expect(state.member('fw2')).toMatchObject({ level: false });
+    expect(state.member('fw2')).toMatchObject({ synced: false });
   });
 
   it('is kept at level 0, as the programs did that wrote such logs', () => {

@@ -80,7 +80,7 @@ describe('A6 groups have selectors', () => {
     await cluster.clock.advance(3_000);
     expect(modes(fw3)).toEqual(['standby', 'blocked']);
     // It may take blue over, and does not vouch for the flows of red.
-    expect(fw1.state.member('fw3')).toMatchObject({ ready: true, level: false });
+    expect(fw1.state.member('fw3')).toMatchObject({ ready: true, synced: false });
   });
 
   it("each group's flows are captured on its own active node and brought into the other kernels", async () => {

@@ -156,7 +156,7 @@ describe('V1, K8: first sign of MASTER', () => {
     await fw2.start();
     await cluster.clock.advance(2_000);
     const missing = 5 - fw2.kernel.count();
-    expect({ missing, level: fw2.state.member('fw2')!.level && missing > 0 }).toEqual({
+    expect({ missing, level: fw2.state.member('fw2')!.synced && missing > 0 }).toEqual({
       missing: expect.any(Number),
       level: false,
     });

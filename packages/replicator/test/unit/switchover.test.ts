@@ -20,7 +20,7 @@ function transfer(
 /** fw1 is active; the kernel of fw2 is level, and the log does not know it yet. */
 async function withUnheardTarget(): Promise<FakeCluster> {
   const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
-  cluster.drops = (command) => command.kind === CommandKind.level && command.node === 'fw2';
+  cluster.drops = (command) => command.kind === CommandKind.synced && command.node === 'fw2';
   await cluster.start();
   cluster.node('fw1').setVrrp('MASTER');
   await cluster.clock.advance(300);

@@ -50,10 +50,10 @@ describe('V10 witness', () => {
 
   it('gives leadership to a member that is not level when no other is left', async () => {
     const cluster = new FakeCluster(['w', 'fw1'], ['w']);
-    cluster.drops = ({ kind }) => kind === CommandKind.level;
+    cluster.drops = ({ kind }) => kind === CommandKind.synced;
     await cluster.start();
     await cluster.clock.advance(1_000);
-    expect(cluster.node('w').state.member('fw1')?.level).toBe(false);
+    expect(cluster.node('w').state.member('fw1')?.synced).toBe(false);
     expect(cluster.leader).toBe('fw1');
   });
 

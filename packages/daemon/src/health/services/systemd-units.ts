@@ -57,15 +57,15 @@ function parseUnit(block: string): Unit {
  */
 export async function startsAtBoot(unit: Unit, host: Host): Promise<boolean | null> {
   const seen = new Set([unit.id]);
-  let level: readonly Unit[] | null = [unit];
-  while (level !== null) {
-    const usable: readonly Unit[] = level.filter(({ fileState }) => fileState !== 'masked');
+  let candidates: readonly Unit[] | null = [unit];
+  while (candidates !== null) {
+    const usable: readonly Unit[] = candidates.filter(({ fileState }) => fileState !== 'masked');
     if (usable.some((it) => it.isBootRoot || it.fileState === 'enabled')) return true;
     const starters = await Promise.all(usable.map((it) => lastingStarters(it, host)));
     const unseen = starters.flat().filter((id) => !seen.has(id));
     if (unseen.length === 0) return false;
     for (const id of unseen) seen.add(id);
-    level = await readUnits(unseen, host);
+    candidates = await readUnits(unseen, host);
   }
   return null;
 }

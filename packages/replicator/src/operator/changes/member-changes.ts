@@ -16,7 +16,7 @@ import type { SwitchoverOptions } from './switchover.ts';
 const retryMs = 200;
 /** Each attempt at leadership holds the log up for a moment. */
 const leadershipTriesMax = 3;
-/** So near to the end of the log a learner is level before leadership has moved for it. */
+/** So near to the end of the log a learner is in sync before leadership has moved for it. */
 const nearEntries = 1_000;
 const leaveTopic = 'leave';
 

@@ -19,7 +19,7 @@ export interface SwitchoverOptions {
   readonly transferTimeoutMs: number;
 }
 
-/** A member whose kernel is level has said within this time that it is ready; one that has not is drained, or ails. */
+/** A member whose kernel is in sync has said within this time that it is ready; one that has not is drained, or ails. */
 const readyMsMax = 2_000;
 /** Between two attempts to move leadership. */
 const transferRetryMs = 200;
@@ -49,14 +49,14 @@ export class Switchover {
   /**
    * Resolves when `target` is active, for one traffic group or, with null, for all.
    *
-   * @param levelMsMax How long a target is waited for whose kernel is not level yet.
+   * @param catchUpMsMax How long a target is waited for whose kernel is not in sync yet.
    * @throws {RefusalError} If it cannot carry the traffic, or did not become active in time.
    */
-  async run(target: string, group: string | null, levelMsMax: number): Promise<void> {
+  async run(target: string, group: string | null, catchUpMsMax: number): Promise<void> {
     const { options } = this.#node;
     const groups = options.groups.filter(({ name }) => group === null || name === group);
     if (groups.length === 0) throw unknownGroup(group ?? '', options.groups);
-    await this.#inTurn(target, levelMsMax, async () => {
+    await this.#inTurn(target, catchUpMsMax, async () => {
       await this.#move(groups, target, true);
       for (const { name } of groups) await this.#requireKept(name, target);
     });
@@ -108,11 +108,11 @@ export class Switchover {
     return reason ? `${member} is not ready: ${reason}` : null;
   }
 
-  async #inTurn(target: string, levelMsMax: number, move: () => Promise<void>): Promise<void> {
+  async #inTurn(target: string, catchUpMsMax: number, move: () => Promise<void>): Promise<void> {
     this.#requireMember(target);
     this.#requireIdle();
     this.#asked += 1;
-    if (!this.#isReady(target)) await this.#wait(target, levelMsMax);
+    if (!this.#isReady(target)) await this.#wait(target, catchUpMsMax);
     this.#isRunning = true;
     try {
       await requireQuorum(this.#node, 'this node has no quorum');
@@ -174,34 +174,34 @@ export class Switchover {
 
   #isReady(target: string): boolean {
     const member = this.#node.dependencies.state.member(target);
-    return member?.level === true && member.ready;
+    return member?.synced === true && member.ready;
   }
 
   /** Meanwhile another move may be asked for, and then only that one is made. */
-  async #wait(target: string, levelMsMax: number): Promise<void> {
+  async #wait(target: string, catchUpMsMax: number): Promise<void> {
     const asked = this.#asked;
     await requireQuorum(this.#node, 'this node has no quorum');
-    await this.#requireReady(target, levelMsMax);
+    await this.#requireReady(target, catchUpMsMax);
     this.#requireIdle();
     if (asked !== this.#asked) throw new RefusalError('busy', 'another transfer was requested');
   }
 
   /** What a member has just become, it may not have said in the log yet. */
-  async #requireReady(target: string, levelMsMax: number): Promise<void> {
+  async #requireReady(target: string, catchUpMsMax: number): Promise<void> {
     const { state, clock } = this.#node.dependencies;
     const refusal = (message: string) => new RefusalError('not-ready', message);
     if (isWitness(state.member(target))) {
       throw refusal(`${target} is a witness, which carries no traffic`);
     }
-    const isLevel = (): boolean => state.member(target)?.level === true;
-    if (!(await until(clock, isLevel, { timeoutMs: levelMsMax }))) {
+    const hasSynced = (): boolean => state.member(target)?.synced === true;
+    if (!(await until(clock, hasSynced, { timeoutMs: catchUpMsMax }))) {
       throw refusal(
         this.notReadyText(target) ??
           `the kernel of ${target} is not in sync with the table yet, or it is drained`,
       );
     }
     const isReady = (): boolean => state.member(target)?.ready === true;
-    if (!(await until(clock, isReady, { timeoutMs: Math.min(levelMsMax, readyMsMax) }))) {
+    if (!(await until(clock, isReady, { timeoutMs: Math.min(catchUpMsMax, readyMsMax) }))) {
       throw refusal(
         this.notReadyText(target) ?? `${target} is not ready; raftwall status shows the reason`,
       );

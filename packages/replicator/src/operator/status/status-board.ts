@@ -383,7 +383,7 @@ export class StatusBoard {
       ...{ reachable, ready, witness },
       matchIndex: progress?.matchIndex ?? null,
       behind: progress?.behind ?? null,
-      level: reachable && known?.level === true,
+      level: reachable && known?.synced === true,
       addresses: known?.addresses ?? [],
       featureLevel: known?.featureLevel ?? 0,
       version: reachable ? (report?.version ?? null) : null,

@@ -45,9 +45,9 @@ function mustWait({ options, state, facts }: Turn): boolean {
   // This node is about to be ready, unless something is wrong with it.
   if (state.table === 'confirmed') return true;
   if (heirs(cluster, log, node).some((id) => log.member(id)?.ready)) return true;
-  if (log.isLevel(node, kernelIncarnation)) return false;
+  if (log.hasSynced(node, kernelIncarnation)) return false;
   // Unreachable members count too: after a power cut, the only one that kept its flows may be the last to get its link.
-  return log.members().some(({ id, level }) => id !== node && level);
+  return log.members().some(({ id, synced }) => id !== node && synced);
 }
 
 /**
@@ -61,8 +61,8 @@ function leadershipToNext(turn: PlacementTurn): LeaderMove | null {
   const problem = problemOf(turn);
   if (problem === null) return null;
   const all = heirs(cluster, log, node);
-  const isInSync = log.isLevel(node, kernelIncarnation);
-  const better = all.filter((id) => log.member(id)?.ready || (log.member(id)?.level && !isInSync));
+  const isInSync = log.hasSynced(node, kernelIncarnation);
+  const better = all.filter((id) => log.member(id)?.ready || (log.member(id)?.synced && !isInSync));
   const isUrgent = time.hasPassed(state.vacantSinceMs + (better.length + 1) * activity.leaveMs);
   const names = (isUrgent ? all : better).toSorted();
   const target = names.find((id) => id > node) ?? names[0];
