@@ -246,8 +246,8 @@ export class Invariants implements Observer {
     if (world.trace === null) return;
     const fields = Object.entries(command).filter(([name]) => !hiddenFields.has(name));
     const text = fields.map(([name, value]) => `${name}=${value}`).join(' ');
-    const verdict = outcome.kind === 'refused' ? `refused: ${outcome.reason}` : changes;
-    world.trace('log', `${index} ${kindNames.get(command.kind)} ${text} ${verdict}`);
+    const effect = outcome.kind === 'refused' ? `refused: ${outcome.reason}` : changes;
+    world.trace('log', `${index} ${kindNames.get(command.kind)} ${text} ${effect}`);
   }
 
   /** @returns the operations, for the trace */

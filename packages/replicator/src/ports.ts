@@ -119,7 +119,7 @@ export type OnFound = (position: number, entry: FlowFields, isAhead: boolean) =>
 /** The kernel as the parts of a node see it. They cannot write it: the data thread's planner chooses every command. */
 export interface KernelView extends KernelTable, Pick<Kernel, 'hurry' | 'caughtUp'> {
   lookup(flows: readonly FlowFields[], by: LookupBy, found: OnFound): Promise<void>;
-  /** Brings up to 250 flows before the planner. @returns a verdict or a negative errno for each */
+  /** Brings up to 250 flows before the planner. @returns a result or a negative errno for each */
   order(reason: number, flows: readonly FlowFields[]): Promise<Int32Array>;
 }
 

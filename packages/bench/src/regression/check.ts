@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { buildOlderTree } from '@raftwall/lab';
 import { commitOf } from '../report/machine.ts';
 import { benchmarksDirectory } from '../report/results.ts';
-import { type Baseline, judgeInPairs, type Measure, type Verdict } from './judgement.ts';
+import { type Baseline, judgeInPairs, type Measure, type WriteResult } from './judgement.ts';
 import { workloads } from './workloads.ts';
 
 /** What is committed: the ratios are those of one machine, the commit has them on any. */
@@ -76,6 +76,6 @@ function ratioIn(tree: string, name: string): Promise<number> {
   });
 }
 
-function isRegressed({ outcome }: Verdict): boolean {
+function isRegressed({ outcome }: WriteResult): boolean {
   return outcome === 'regressed';
 }

@@ -13,7 +13,7 @@ export interface Baseline {
 }
 
 /** One ratio, compared. */
-export interface Verdict {
+export interface WriteResult {
   readonly name: string;
   readonly baseline: number | null;
   readonly measured: number;
@@ -36,7 +36,7 @@ export async function judgeInPairs(
   baseline: Baseline,
   names: Iterable<string>,
   programs: Programs,
-): Promise<readonly Verdict[]> {
+): Promise<readonly WriteResult[]> {
   const ratios = { ...baseline.ratios };
   const measured: Record<string, number> = {};
   for (const name of names) {
@@ -54,7 +54,7 @@ export async function judgeInPairs(
 }
 
 /** Compares what was measured with the baseline. @throws {Error} If the baseline has a ratio that was not measured. */
-export function judge({ tolerance, ratios }: Baseline, measured: Ratios): readonly Verdict[] {
+export function judge({ tolerance, ratios }: Baseline, measured: Ratios): readonly WriteResult[] {
   const missing = Object.keys(ratios).filter((name) => !(name in measured));
   if (missing.length > 0) throw new Error(`not measured any more: ${missing.join('; ')}`);
   return Object.entries(measured).map(([name, value]) => {
@@ -67,7 +67,7 @@ function outcomeOf(
   baseline: number | null,
   measured: number,
   tolerance: number,
-): Verdict['outcome'] {
+): WriteResult['outcome'] {
   if (baseline === null) return 'new';
   if (measured > baseline * (1 + tolerance)) return 'regressed';
   return measured < baseline / (1 + tolerance) ? 'better' : 'level';

@@ -6,9 +6,9 @@ import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { jsonText } from '../output/table.ts';
 import { checkReboot } from '../reboot/reboot-check.ts';
-import { verdictText } from '../reboot/report.ts';
+import { reportText } from '../reboot/report.ts';
 
-/** `drain`: returns when another node carries the traffic. The verdict on a reboot does not change the exit status. */
+/** `drain`: returns when another node carries the traffic. The report on a reboot does not change the exit status. */
 export function drain(persistent: boolean): Run {
   return async ({ client, isOnThisMachine, terminal, json }) => {
     await client.drain({ persistent }).catch(explainNoSuccessor);
@@ -17,7 +17,7 @@ export function drain(persistent: boolean): Run {
     const end = persistent ? ', also after a reboot' : ' or a restart';
     const text = `drained: this node takes no traffic until \`raftwall undrain\`${end}\n`;
     await terminal.out(
-      json ? jsonText({ drained: true, reboot }) : text + verdictText(reboot, terminal),
+      json ? jsonText({ drained: true, reboot }) : text + reportText(reboot, terminal),
     );
     return EXIT.done;
   };

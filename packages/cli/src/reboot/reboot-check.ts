@@ -1,7 +1,7 @@
 import type { AdminClient, NodeStatus } from '@raftwall/admin-api/client';
 import type { Host } from '@raftwall/daemon/host-checks';
 import { absencePoints, problemPoints } from './cluster-points.ts';
-import { point, type RebootVerdict, verdictOf } from './report.ts';
+import { point, type RebootReport, reportOf } from './report.ts';
 import { servicePoints } from './service-points.ts';
 import { trafficPoints } from './traffic-points.ts';
 
@@ -17,10 +17,10 @@ const settleMsMax = 6_000;
 const pollMs = 100;
 
 /** Whether a drained member can be rebooted now. It never throws, because the drain itself has succeeded. */
-export async function checkReboot(dependencies: Dependencies): Promise<RebootVerdict> {
+export async function checkReboot(dependencies: Dependencies): Promise<RebootReport> {
   try {
     const status = await settledStatus(dependencies);
-    return verdictOf(status.node, [
+    return reportOf(status.node, [
       ...trafficPoints(status),
       ...problemPoints(status),
       ...absencePoints(status),
@@ -28,7 +28,7 @@ export async function checkReboot(dependencies: Dependencies): Promise<RebootVer
     ]);
   } catch (error) {
     const text = `The check for a reboot has failed: ${(error as Error).message}`;
-    return verdictOf('this firewall', [point('stop', text)]);
+    return reportOf('this firewall', [point('stop', text)]);
   }
 }
 

@@ -7,7 +7,7 @@ export interface Point {
   readonly message: string;
 }
 
-export interface RebootVerdict {
+export interface RebootReport {
   /** null if the operator has to check something first. */
   readonly safe: boolean | null;
   readonly summary: string;
@@ -26,7 +26,7 @@ export function point(result: Point['result'], message: string): Point {
   return { result, message };
 }
 
-export function verdictOf(node: string, found: readonly Point[]): RebootVerdict {
+export function reportOf(node: string, found: readonly Point[]): RebootReport {
   const points = Object.keys(styles).flatMap((it) => found.filter(({ result }) => result === it));
   switch (points.at(-1)?.result) {
     case 'stop':
@@ -40,7 +40,7 @@ export function verdictOf(node: string, found: readonly Point[]): RebootVerdict 
   }
 }
 
-export function verdictText({ points, summary }: RebootVerdict, terminal: Terminal): string {
+export function reportText({ points, summary }: RebootReport, terminal: Terminal): string {
   const lines = points.map(
     ({ result, message }) => `${styled(terminal, styles[result], result.padEnd(5))}  ${message}\n`,
   );

@@ -132,10 +132,10 @@ export class KeepalivedEdits {
     ];
     if (problems.length > 0) {
       const isStrict = config.vrrp?.mode === 'strict';
-      const verdict = isStrict
+      const outcome = isStrict
         ? 'must be edited by hand for the mode strict'
         : 'cannot be edited safely';
-      throw new KeepalivedConfError(`${file} ${verdict}: ${problems.join('; ')}`, null);
+      throw new KeepalivedConfError(`${file} ${outcome}: ${problems.join('; ')}`, null);
     }
     for (const unit of units) unit.verify(conf);
   }

@@ -27,7 +27,7 @@ export interface SettingsChangesDependencies {
   readonly check: (config: DaemonConfig) => Promise<readonly string[]>;
 }
 
-interface Verdict {
+interface CheckResult {
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
   readonly differences: readonly Omit<SettingsDifference, 'members'>[];
@@ -146,18 +146,18 @@ export class SettingsChanges implements SettingsPort {
     if (text.length > sectionsBytesMax)
       throw invalid(`The settings are larger than the limit of ${sectionsBytesMax} bytes`);
     const reachable = status.members.flatMap((it) => (it.reachable ? it.id : []));
-    const verdicts = await this.#askAll(reachable, sections);
+    const results = await this.#askAll(reachable, sections);
     const changedNames = sectionNames.filter(
       (name) => !isDeepStrictEqual(before.sections[name], sections[name]),
     );
     const changed = changedNames.length > 0;
     const result: SettingsResult = {
       ...{ revision: before.revision, changed, committed: false, sections: Object.keys(sections) },
-      differences: grouped(verdicts, (it) => it.differences).map(([it, members]) => ({
+      differences: grouped(results, (it) => it.differences).map(([it, members]) => ({
         ...it,
         members,
       })),
-      warnings: lines(verdicts, (it) => it.warnings),
+      warnings: lines(results, (it) => it.warnings),
       members: status.members.map(({ id }) => ({
         id,
         reachable: reachable.includes(id),
@@ -194,20 +194,20 @@ export class SettingsChanges implements SettingsPort {
   async #askAll(
     members: readonly string[],
     sections: Sections,
-  ): Promise<ReadonlyMap<string, Verdict>> {
-    const verdicts = await this.#dependencies.log.ask<Verdict>(members, Topic.check, sections);
-    const errors = lines(verdicts, (it) => it.errors);
+  ): Promise<ReadonlyMap<string, CheckResult>> {
+    const results = await this.#dependencies.log.ask<CheckResult>(members, Topic.check, sections);
+    const errors = lines(results, (it) => it.errors);
     if (errors.length > 0) throw invalid(errors.join('\n'));
-    const silent = members.filter((id) => !verdicts.has(id));
+    const silent = members.filter((id) => !results.has(id));
     if (silent.length > 0)
       throw new RefusalError(
         'not-ready',
         `${silent.join(', ')} did not check the settings in time, so nothing was changed`,
       );
-    return verdicts;
+    return results;
   }
 
-  async #check(sections: Sections): Promise<Verdict> {
+  async #check(sections: Sections): Promise<CheckResult> {
     const { running, check } = this.#dependencies;
     try {
       const { config, warnings } = await offLoop('withSections', running.file, sections);
@@ -233,12 +233,12 @@ function invalid(message: string): RefusalError {
 
 /** Each distinct item, with the members that have it. */
 function grouped<Item>(
-  verdicts: ReadonlyMap<string, Verdict>,
-  itemsOf: (verdict: Verdict) => readonly Item[],
+  results: ReadonlyMap<string, CheckResult>,
+  itemsOf: (result: CheckResult) => readonly Item[],
 ): [Item, string[]][] {
   const groups = new Map<string, [Item, string[]]>();
-  for (const id of [...verdicts.keys()].sort()) {
-    for (const item of itemsOf(verdicts.get(id)!)) {
+  for (const id of [...results.keys()].sort()) {
+    for (const item of itemsOf(results.get(id)!)) {
       const key = JSON.stringify(item);
       groups.set(key, [item, [...(groups.get(key)?.[1] ?? []), id]]);
     }
@@ -247,8 +247,8 @@ function grouped<Item>(
 }
 
 function lines(
-  verdicts: ReadonlyMap<string, Verdict>,
-  textsOf: (verdict: Verdict) => readonly string[],
+  results: ReadonlyMap<string, CheckResult>,
+  textsOf: (result: CheckResult) => readonly string[],
 ): string[] {
-  return grouped(verdicts, textsOf).map(([text, members]) => `${members.join(', ')}: ${text}`);
+  return grouped(results, textsOf).map(([text, members]) => `${members.join(', ')}: ${text}`);
 }

@@ -162,10 +162,10 @@ export class SessionStateMachine<R> implements StateMachine<SessionOutcome<R>> {
 
   #judgeOnce(command: Extract<SessionCommand, { kind: 'once' }>) {
     const { session, sequence, firstPending, data } = command;
-    const verdict = this.#table.judge(session, sequence, firstPending);
-    if (verdict.kind === 'new') return { data, answer: verdict.answer };
-    if (verdict.kind === 'repeated') return verdict.answer;
-    return { kind: 'refused', reason: verdict.kind } as const;
+    const decision = this.#table.judge(session, sequence, firstPending);
+    if (decision.kind === 'new') return { data, answer: decision.answer };
+    if (decision.kind === 'repeated') return decision.answer;
+    return { kind: 'refused', reason: decision.kind } as const;
   }
 }
 

@@ -27,7 +27,7 @@ export interface Answer<R> {
  * What to do with a command. `new`: apply it and fill the answer in; `repeated`: it was applied, here is its answer;
  * `expired`: the session has ended; `outside`: its number is below what the client has said it waits for, or too far above.
  */
-export type Verdict<R> =
+export type Decision<R> =
   | { readonly kind: 'new' | 'repeated'; readonly answer: Answer<R> }
   | { readonly kind: 'expired' | 'outside' };
 
@@ -68,7 +68,7 @@ export class SessionTable<R> {
   }
 
   /** Takes note of a command, in log order. */
-  judge(id: SessionId, sequence: number, firstPending: number): Verdict<R> {
+  judge(id: SessionId, sequence: number, firstPending: number): Decision<R> {
     const session = this.#sessions.get(id);
     if (session === undefined) return { kind: 'expired' };
     this.#sessions.delete(id);

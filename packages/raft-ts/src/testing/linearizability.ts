@@ -115,7 +115,7 @@ export const registerModel: SequentialModel<string | null, RegisterOperation> = 
 };
 
 /** What the histories of a key-value store show, by key. */
-export interface Verdict {
+export interface Linearizability {
   /** Keys whose histories are not linearizable. */
   readonly violations: readonly string[];
   /** Keys whose histories are too ambiguous to decide: they prove nothing. */
@@ -129,7 +129,7 @@ export interface Verdict {
 export function judgeHistories(
   histories: ReadonlyMap<string, readonly Timed<RegisterOperation>[]>,
   configurationsMax?: number,
-): Verdict {
+): Linearizability {
   const violations: string[] = [];
   const undecided: string[] = [];
   for (const [key, history] of histories) {

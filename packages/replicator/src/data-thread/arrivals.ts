@@ -14,7 +14,7 @@ import { isInjectable } from '../kernel/refused-attributes.ts';
 import type { ArrivalQueue, ReplyQueue } from '../ports.ts';
 import type { DataContext } from './context.ts';
 import { DataEvent, withheld } from './messages/channel.ts';
-import { MessageFlag, MessageKind, recordsMax, Verdict } from './messages/peer-message.ts';
+import { MessageFlag, MessageKind, recordsMax, WriteResult } from './messages/peer-message.ts';
 import { RecordReader, RecordWriter } from './messages/record-list.ts';
 import { type Held, PacketGate } from './packet-gate.ts';
 import type { Peers } from './peers.ts';
@@ -236,9 +236,9 @@ export class Arrivals {
       (from, answer) => {
         awaited.delete(from);
         for (const [at, { held, node, flow }] of claims.entries()) {
-          if (answer?.body[at] === Verdict.clashed) this.#block(gate, held);
+          if (answer?.body[at] === WriteResult.clashed) this.#block(gate, held);
           // This kernel would deliver it to another client.
-          else if (from === options.node && answer?.body[at] === Verdict.replyInUse)
+          else if (from === options.node && answer?.body[at] === WriteResult.replyInUse)
             gate.drop([held]);
           else if (awaited.has(node ?? '') || awaited.has(options.node)) continue;
           else if (awaited.size > 0 && (node === null || flow.status & ConntrackStatus.sourceNat))

@@ -63,7 +63,7 @@ export class DataThreadClient {
     else if (message.kind !== 'commit' && message.kind !== 'restored') this.#early.push(message);
   }
 
-  /** Has the planner decide about a page of flows, and empties it. @returns a `Verdict` or a negative errno for each */
+  /** Has the planner decide about a page of flows, and empties it. @returns a `WriteResult` or a negative errno for each */
   write(page: RecordWriter, outageSeconds: number | null = null): Promise<Int32Array> {
     const records = page.take();
     return this.#request({ kind: 'write', records, outageSeconds }) as Promise<Int32Array>;

@@ -12,7 +12,7 @@ import { isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { BatchNotes } from '../log/batch-notes.ts';
 import type { DataContext } from './context.ts';
 import { type Commit, DataEvent } from './messages/channel.ts';
-import { Verdict } from './messages/peer-message.ts';
+import { WriteResult } from './messages/peer-message.ts';
 import { hasStatusOf, isRevised, phaseOf } from './records/merge.ts';
 import type { Pending } from './records/pending-records.ts';
 
@@ -65,7 +65,7 @@ export class Commits {
     records.forEach((record) => {
       const isOpen = record.entry === 'present' && record.phase <= TcpState.established;
       const isOwn =
-        record.source === 'claim' || (record.isLocal && record.verdict !== Verdict.taken);
+        record.source === 'claim' || (record.isLocal && record.result !== WriteResult.taken);
       if (isOpen && isOwn && !record.isLogged) record.reportedIn = record.dueMs = 0;
       else records.remove(record);
     });

@@ -11,7 +11,7 @@ import type { DataContext } from './context.ts';
 import type { FlowBatch } from './flow-batch.ts';
 import type { LocalEvents } from './local-events.ts';
 import { DataEvent } from './messages/channel.ts';
-import { recordsMax, Verdict } from './messages/peer-message.ts';
+import { recordsMax, WriteResult } from './messages/peer-message.ts';
 import { RecordReader, RecordWriter } from './messages/record-list.ts';
 import { type Command, plan } from './planner/plan.ts';
 import { Reason, type Role } from './planner/plan-facts.ts';
@@ -73,7 +73,7 @@ export class KernelWriter {
     for (const record of waiting.slice(start)) record.isBacklog = !record.isRemoved;
   }
 
-  /** @returns a `Verdict` or a negative errno for each */
+  /** @returns a `WriteResult` or a negative errno for each */
   async writeRows(rows: Uint8Array): Promise<Int32Array> {
     const page = this.#reader.reset(rows);
     if (this.hasBacklog) await this.#writeBacklogOf(page);
@@ -81,7 +81,7 @@ export class KernelWriter {
     // A row that finds no capacity makes the node not ready, so the count must be current.
     this.#room.countedAtMs = Number.NEGATIVE_INFINITY;
     await this.#write(writes);
-    return new Int32Array(writes.map(({ verdict }) => verdict));
+    return new Int32Array(writes.map(({ result }) => result));
   }
 
   /** The planner leaves a row alone if its key has a record. So the row counts as written only if that record is. */
@@ -123,7 +123,7 @@ export class KernelWriter {
         left = again;
       }
       for (const write of left) {
-        if (write.verdict >= 0) write.verdict = Verdict.later;
+        if (write.result >= 0) write.result = WriteResult.later;
         this.#finish(write, this.#context.planRoles());
       }
     } finally {
@@ -166,7 +166,7 @@ export class KernelWriter {
     if (isRecord && isLookedUp) this.#learn(write, role);
     const command = plan(write, isLookedUp ? write : null, role);
     const { action, reports } = command;
-    write.verdict = command.verdict;
+    write.result = command.result;
     if (action === 'look-up') return null;
     if (reports !== undefined) this.#report(write, command);
     if (action === 'create' && !write.same && !write.other && !this.#takeCapacity(write))
@@ -194,7 +194,7 @@ export class KernelWriter {
       const mayBeGone = command.action === 'create' && this.#destroyed!.has(hash);
       return !mayBeGone || reason > Reason.dumped || !write.refresh() || isClosingTcp(write.flow);
     }
-    write.verdict = errno === Errno.enoent ? Verdict.obsolete : -errno;
+    write.result = errno === Errno.enoent ? WriteResult.obsolete : -errno;
     return reason > Reason.dumped || !(this.#dropsAttribute(write, errno) || surprises.has(errno));
   }
 
@@ -261,7 +261,7 @@ export class KernelWriter {
       this.#local.open(write.same!, write.group, DataEvent.found, 1_000 * seconds);
     // A former MASTER may have more flows to hand over than there can be records. The next resync finds the rest.
     else if (write.reason === Reason.extra && this.#context.records.size > pendingMax / 2)
-      write.verdict = Verdict.later;
+      write.result = WriteResult.later;
     else this.#local.share(write.same!);
   }
 
@@ -309,7 +309,7 @@ export class KernelWriter {
     const isPreferred = !isRecord && (write.flow.status & ConntrackStatus.assured) !== 0;
     if (write.reason === Reason.copy || this.#room.take(isPreferred, nowMs)) return true;
     if (isRecord) feed.counts.earlyCopiesSkipped += 1;
-    write.verdict = Verdict.full;
+    write.result = WriteResult.full;
     return false;
   }
 

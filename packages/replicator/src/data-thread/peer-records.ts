@@ -6,7 +6,7 @@ import { copiedWindowMs } from '../options.ts';
 import { Alarm } from '../tasks.ts';
 import type { Commits } from './commits.ts';
 import type { DataContext } from './context.ts';
-import { type DataMessage, MessageFlag, recordsMax, Verdict } from './messages/peer-message.ts';
+import { type DataMessage, MessageFlag, recordsMax, WriteResult } from './messages/peer-message.ts';
 import { RecordReader } from './messages/record-list.ts';
 import type { Peers } from './peers.ts';
 import type { Pending } from './records/pending-records.ts';
@@ -14,7 +14,7 @@ import type { Pending } from './records/pending-records.ts';
 /** The firewall that saw the packets repeats a record first. */
 const repeatMs = 500;
 
-/** A `Verdict` if the record needs no write. Otherwise the record, which has its verdict after the write. */
+/** A `WriteResult` if the record needs no write. Otherwise the record, which has its result after the write. */
 type Outcome = Pending | number;
 
 /** Merges the other firewalls' records into the pending ones. */
@@ -69,16 +69,16 @@ export class PeerRecords {
           this.alarm.set(Math.max(this.#context.nowMs, this.#urgedAtMs + copiedWindowMs));
         continue;
       }
-      const verdicts = outcomes.map((it, at) => {
-        const verdict = verdictOf(it);
+      const results = outcomes.map((it, at) => {
+        const result = resultOf(it);
         // Only the active node refuses a flow permanently.
         const mayRefuse =
           message.flags & MessageFlag.claim ||
           groups[at]! < 0 ||
           this.#context.isActive(groups[at]!);
-        return mayRefuse || verdict === Verdict.taken ? verdict : Verdict.later;
+        return mayRefuse || result === WriteResult.taken ? result : WriteResult.later;
       });
-      this.#peers.answer(message, new Uint8Array(verdicts));
+      this.#peers.answer(message, new Uint8Array(results));
     }
   }
 
@@ -100,36 +100,39 @@ export class PeerRecords {
     const context = this.#context;
     const { records, options } = context;
     // The event of a close lacks attributes, and needs none.
-    if (group < 0 || !(isInjectable(flow) || isClosingTcp(flow))) return Verdict.obsolete;
-    if (!options.applier.writesKernel || !Number.isSafeInteger(tag)) return Verdict.later;
+    if (group < 0 || !(isInjectable(flow) || isClosingTcp(flow))) return WriteResult.obsolete;
+    if (!options.applier.writesKernel || !Number.isSafeInteger(tag)) return WriteResult.later;
     // Its timeout would hide newer packets. The log has the change by now, or the sender repeats it.
     if (tag <= 0 && flow.protocol !== Protocol.tcp && this.#hasWaited(message))
-      return Verdict.later;
+      return WriteResult.later;
     const known = records.find(this.#key.set(flow));
-    if (context.isRevoked(this.#key, group)) return Verdict.revoked;
-    if (known === undefined && this.#isOwnEcho(flow, tag, group)) return Verdict.later;
+    if (context.isRevoked(this.#key, group)) return WriteResult.revoked;
+    if (known === undefined && this.#isOwnEcho(flow, tag, group)) return WriteResult.later;
     const generation = this.#generationOf(message, known, flow, tag);
-    if (generation === null || known?.entry === 'partial') return Verdict.later;
+    if (generation === null || known?.entry === 'partial') return WriteResult.later;
     // A snapshot has hidden that commit from the sender.
     const isNew = tag > 0 && generation > 0 && generation !== known?.generation;
-    if (isNew && this.#commits.hasPassed(this.#key, generation)) return Verdict.obsolete;
+    if (isNew && this.#commits.hasPassed(this.#key, generation)) return WriteResult.obsolete;
     const { mode, epoch, active } = context.role(group);
     const isFromActive = message.from === active;
     const version = { flow, generation, revision };
     const merged = known === undefined ? 'replaced' : records.merge(known, version);
     // The next connection is over too, so no commit will replace the sender's record. It would keep its NAT port.
     if (merged === 'older')
-      return known!.entry === 'deleted' && !isClosingTcp(flow) ? Verdict.obsolete : Verdict.later;
+      return known!.entry === 'deleted' && !isClosingTcp(flow)
+        ? WriteResult.obsolete
+        : WriteResult.later;
     // The active node has seen the end of the earlier flow.
     const wins =
       merged === 'rival' && isFromActive && !known!.isLocal && generation > known!.generation;
     if (merged === 'rival' && !wins)
-      return isClosingTcp(flow) ? Verdict.obsolete : Verdict.originalInUse;
+      return isClosingTcp(flow) ? WriteResult.obsolete : WriteResult.originalInUse;
     const record = merged === 'replaced' || wins ? records.add(this.#key, group, version) : known!;
-    if (record.entry === 'deleted') return Verdict.obsolete;
+    if (record.entry === 'deleted') return WriteResult.obsolete;
     // The sender of a covered record waits for an operation in the log.
     const isAwaited = mode === 'active' && record.isCovered && message.index >= context.index;
-    if (merged === 'unchanged' && record.entry === 'present' && !isAwaited) return Verdict.taken;
+    if (merged === 'unchanged' && record.entry === 'present' && !isAwaited)
+      return WriteResult.taken;
     if (message.flags & MessageFlag.claim) record.source = 'claim';
     else if (record !== known && isFromActive) record.source = 'active';
     record.isProposed ||= isFromActive;
@@ -137,7 +140,7 @@ export class PeerRecords {
     // A message that has waited may be from the sender's earlier epoch.
     const isProposed = record.source === 'active' && isFromActive && !this.#hasWaited(message);
     if (isProposed && !record.isLocal) record.reportedIn = epoch;
-    record.verdict = Verdict.later;
+    record.result = WriteResult.later;
     records.unwritten.add(record);
     return record;
   }
@@ -172,8 +175,8 @@ export class PeerRecords {
   }
 }
 
-function verdictOf(outcome: Outcome): number {
-  return typeof outcome === 'number' ? outcome : outcome.verdict;
+function resultOf(outcome: Outcome): number {
+  return typeof outcome === 'number' ? outcome : outcome.result;
 }
 
 function isInBacklog(outcome: Outcome): boolean {
@@ -182,5 +185,5 @@ function isInBacklog(outcome: Outcome): boolean {
 
 /** This kernel gets the flow only from the log, so the active node should commit soon. */
 function needsRow(outcome: Outcome): boolean {
-  return verdictOf(outcome) !== Verdict.taken && verdictOf(outcome) !== Verdict.obsolete;
+  return resultOf(outcome) !== WriteResult.taken && resultOf(outcome) !== WriteResult.obsolete;
 }

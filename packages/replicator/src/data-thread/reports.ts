@@ -1,7 +1,7 @@
 import { TcpState } from '@raftwall/netlink/constants';
 import type { DataContext } from './context.ts';
 import { DataEvent } from './messages/channel.ts';
-import { recordsMax, repeatMs, Verdict } from './messages/peer-message.ts';
+import { recordsMax, repeatMs, WriteResult } from './messages/peer-message.ts';
 import type { Peers } from './peers.ts';
 import { type Pending, pendingMax } from './records/pending-records.ts';
 
@@ -93,10 +93,10 @@ export class Reports {
     for (const [group, list] of due.entries()) this.#repeat(group, list.slice(0, repeatsMax));
   }
 
-  /** The record will not be committed. @param verdict if its entry is in the way of a committed flow */
-  drop(record: Pending, verdict = 0): void {
+  /** The record will not be committed. @param result if its entry is in the way of a committed flow */
+  drop(record: Pending, result = 0): void {
     const { records, feed } = this.#context;
-    if (record.entry !== 'deleted') feed.add(DataEvent.dropped, records.read(record), verdict);
+    if (record.entry !== 'deleted') feed.add(DataEvent.dropped, records.read(record), result);
     records.remove(record);
   }
 
@@ -156,21 +156,21 @@ export class Reports {
         for (const [position, record] of page.entries()) {
           const isAsSent = !record.isRemoved && !record.isCovered && record.changedAtMs < nowMs;
           if (!isAsSent) continue;
-          this.#onVerdict(record, answer.body[position] ?? Verdict.later, epoch, answer.index);
+          this.#onResult(record, answer.body[position] ?? WriteResult.later, epoch, answer.index);
         }
       });
     }
   }
 
   /** @param index the last log entry that the active node had merged */
-  #onVerdict(record: Pending, verdict: number, epoch: number, index: number): void {
+  #onResult(record: Pending, result: number, epoch: number, index: number): void {
     const { nowMs } = this.#context;
-    if (verdict === Verdict.taken) record.reportedIn = epoch;
+    if (result === WriteResult.taken) record.reportedIn = epoch;
     // No row could replace the entry now, and a resync would later report it as the tuple's next connection.
     else if (this.#context.role(record.group).mode === 'blocked') return;
-    else if (verdict === Verdict.obsolete) this.#onObsolete(record, index);
-    else if (verdict >= Verdict.originalInUse && nowMs - record.changedAtMs >= conflictMs) {
-      this.drop(record, record.entry === 'present' ? verdict * (record.isLocal ? 1 : -1) : 0);
+    else if (result === WriteResult.obsolete) this.#onObsolete(record, index);
+    else if (result >= WriteResult.originalInUse && nowMs - record.changedAtMs >= conflictMs) {
+      this.drop(record, record.entry === 'present' ? result * (record.isLocal ? 1 : -1) : 0);
     }
   }
 }

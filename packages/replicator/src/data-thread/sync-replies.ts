@@ -8,7 +8,7 @@ import { Alarm } from '../tasks.ts';
 import type { DataContext } from './context.ts';
 import type { LocalEvents } from './local-events.ts';
 import { DataEvent, releaseReasons } from './messages/channel.ts';
-import { recordsMax, Verdict } from './messages/peer-message.ts';
+import { recordsMax, WriteResult } from './messages/peer-message.ts';
 import { type Held, PacketGate } from './packet-gate.ts';
 import type { Peers } from './peers.ts';
 import type { Pending } from './records/pending-records.ts';
@@ -169,8 +169,8 @@ export class SyncReplies {
     this.#peers.sendState(this.#context.settings.peers, records, (from, answer) => {
       for (let at = 0; at < page.length; at += 1) {
         const { record, takenBy, missedBy } = page[at]!;
-        if (answer?.body[at] === Verdict.taken) record.verdict = Verdict.taken;
-        (answer?.body[at] === Verdict.taken ? takenBy : missedBy).push(from);
+        if (answer?.body[at] === WriteResult.taken) record.result = WriteResult.taken;
+        (answer?.body[at] === WriteResult.taken ? takenBy : missedBy).push(from);
       }
     });
   }

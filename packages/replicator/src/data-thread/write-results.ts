@@ -2,7 +2,7 @@ import { TcpState } from '@raftwall/netlink/constants';
 import { replyProbeOf } from '../flows/flow-place.ts';
 import type { DataContext } from './context.ts';
 import { type DataCounts, DataEvent } from './messages/channel.ts';
-import { Verdict } from './messages/peer-message.ts';
+import { WriteResult } from './messages/peer-message.ts';
 import { Note } from './new-entries.ts';
 import type { Decision } from './planner/decision.ts';
 import { Reason, type Role } from './planner/plan-facts.ts';
@@ -14,16 +14,16 @@ import type { Write } from './write.ts';
 export function finishRecord(context: DataContext, write: Write, role: Role): void {
   const { hasRaced } = write;
   const record = write.record!;
-  const verdict =
-    write.verdict < 0 || write.verdict === Verdict.full ? Verdict.later : write.verdict;
+  const result =
+    write.result < 0 || write.result === WriteResult.full ? WriteResult.later : write.result;
   const { records, feed, newEntries } = context;
-  record.verdict = verdict;
+  record.result = result;
   if (record.isRemoved || record.entry === 'deleted') return;
   // The reply to the deleted flow may take another path than the claimed one.
-  if (verdict === Verdict.clashed)
+  if (result === WriteResult.clashed)
     context.clashed.add(replyProbeOf(records.read(record)).text(), null);
   const { mode, epoch } = role;
-  if (verdict !== Verdict.taken && verdict !== Verdict.clashed) {
+  if (result !== WriteResult.taken && result !== WriteResult.clashed) {
     // A close stays, to keep the connection's late commits from the tuple's next handshake.
     if (mode !== 'active' && record.phase > TcpState.established) record.entry = 'missing';
     else {
@@ -75,7 +75,7 @@ export function finishRow(context: DataContext, write: Write, role: Role): void 
   const { records, generations, feed, nowMs } = context;
   const { reason, record } = write;
   const isRow = reason <= Reason.dumped;
-  if (write.verdict !== Verdict.taken || reason === Reason.copy) return;
+  if (write.result !== WriteResult.taken || reason === Reason.copy) return;
   const { action, setsLiberal } = write.command!;
   if (reason < Reason.delete) count(feed.counts, reason, action);
   if (setsLiberal) feed.counts.windowsExcused += 1;

@@ -1,7 +1,7 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import type { DataContext } from './context.ts';
 import { noteFactor } from './messages/channel.ts';
-import { Verdict } from './messages/peer-message.ts';
+import { WriteResult } from './messages/peer-message.ts';
 import type { RecordReader } from './messages/record-list.ts';
 import type { Command } from './planner/plan.ts';
 import { type Found, type Known, Reason, type Wanted } from './planner/plan-facts.ts';
@@ -54,7 +54,7 @@ export class Write extends KnownKey implements Wanted, Found {
   command: Command | null = null;
   /** Of its last message in the batch; -1 without one. */
   position = -1;
-  verdict = 0;
+  result = 0;
   #generation = 0;
   #page: RecordReader | null = null;
   #at = 0;
@@ -92,7 +92,7 @@ export class Write extends KnownKey implements Wanted, Found {
     this.same = this.other = null;
     this.hasRaced = false;
     this.refused = 0;
-    this.verdict = Verdict.later;
+    this.result = WriteResult.later;
     return this;
   }
 

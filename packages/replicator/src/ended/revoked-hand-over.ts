@@ -131,8 +131,8 @@ export class RevokedHandOver {
     const isUnchanged = (flow: FlowFields): boolean =>
       table.localIndex(table.find(flow)) <= index && !capture.isPending(flow);
     const due = flows.filter(isUnchanged);
-    const verdicts = await kernel.order(Reason.delete, due);
-    const deleted = due.filter((_, at) => verdicts[at]! >= 0);
+    const results = await kernel.order(Reason.delete, due);
+    const deleted = due.filter((_, at) => results[at]! >= 0);
     for (const flow of deleted) {
       capture.deleted(flow);
       if (domain.contains(flow)) revoked.add(flow);

@@ -2,7 +2,7 @@ import { type ExpectationFields, type FlowFields, FlowRecord } from '@raftwall/f
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { CaptureParts } from '../capture/capture.ts';
 import { DataEvent, withheld } from '../data-thread/messages/channel.ts';
-import { Verdict } from '../data-thread/messages/peer-message.ts';
+import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { replyProbeOf, sameReply } from '../flows/flow-place.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
@@ -109,13 +109,13 @@ export class KernelEvents {
   }
 
   /** The rows that have the flow's tuples were kept from the kernel. */
-  #onDropped(flow: FlowFields, verdict: number): void {
+  #onDropped(flow: FlowFields, result: number): void {
     const { table, applier, forwarders } = this.#context;
     if (!isClosedTcp(flow)) this.#context.reconciler.pace.doubt();
     // This kernel has seen it close.
     if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
-    if (verdict !== 0 && applier.mode === 'standby') applier.end(flow, Reason.revoked);
-    if (verdict > 0 && verdict !== Verdict.revoked) forwarders.announce(verdict);
+    if (result !== 0 && applier.mode === 'standby') applier.end(flow, Reason.revoked);
+    if (result > 0 && result !== WriteResult.revoked) forwarders.announce(result);
     for (const slot of [table.find(flow), table.findOpposite(replyProbeOf(flow))]) {
       if (slot < 0) continue;
       changeFlags(table, slot, 0, SlotFlag.inKernel);

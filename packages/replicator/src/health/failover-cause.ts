@@ -21,7 +21,7 @@ export interface TakeoverFacts {
   readonly isPortClosed: boolean;
 }
 
-export interface CauseVerdict {
+export interface FoundCause {
   readonly cause: FailoverCause;
   /** Replaces the sentence of the cause. */
   readonly text?: string | undefined;
@@ -34,7 +34,7 @@ export interface CauseVerdict {
 /** By then the former active node has reported what happened to it. */
 export const reportMs = 1_000;
 /** By then a connection to a firewall without power has timed out. */
-export const verdictMs = 3_500;
+export const causeMs = 3_500;
 /** The last messages of a firewall without power have been read by then. */
 const inFlightMs = 500;
 /** keepalived has reacted to a stopped raftwalld by then. */
@@ -45,7 +45,7 @@ const recheckMs = 2_500;
 const passingReasons = ['catching-up', 'path-pending', 'unconfirmed', 'no-quorum'];
 
 /** Why the traffic has moved; null while that is not clear. It is a pure function. */
-export function causeOf(facts: TakeoverFacts, nowMs: number): CauseVerdict | null {
+export function causeOf(facts: TakeoverFacts, nowMs: number): FoundCause | null {
   const { from, status, last, activeAtMs } = facts;
   const planned = plannedCause(facts);
   if (planned !== null) return planned;
@@ -54,11 +54,11 @@ export function causeOf(facts: TakeoverFacts, nowMs: number): CauseVerdict | nul
   // The last report of a dead MASTER still has it as MASTER, so only a later one counts.
   const heardAtMs = Math.min(nowMs - (member.lastContactMs ?? 0), last?.atMs ?? nowMs);
   const hasAnswered = nowMs - activeAtMs >= reportMs && heardAtMs - activeAtMs >= inFlightMs;
-  if (!hasAnswered) return nowMs - activeAtMs < verdictMs ? null : lostCause(facts);
+  if (!hasAnswered) return nowMs - activeAtMs < causeMs ? null : lostCause(facts);
   return withPathFault(reportedCause(facts), facts);
 }
 
-function plannedCause(facts: TakeoverFacts): CauseVerdict | null {
+function plannedCause(facts: TakeoverFacts): FoundCause | null {
   const { from, group, plan, last, masterAtMs, gapMs } = facts;
   if (plan === 'transfer') return { cause: plan };
   if (last?.report.notReady?.reason === 'storage')
@@ -74,7 +74,7 @@ function plannedCause(facts: TakeoverFacts): CauseVerdict | null {
   return { cause: plan, text: isDrained ? `${from} was drained.` : undefined };
 }
 
-function lostCause({ from, group, last, gapMs, isPortClosed }: TakeoverFacts): CauseVerdict {
+function lostCause({ from, group, last, gapMs, isPortClosed }: TakeoverFacts): FoundCause {
   // keepalived may stop before raftwalld announces a shutdown.
   if (gapMs !== null && last !== null && hasKeepalivedStopped(last.report, group))
     return { cause: 'keepalived-stopped', outageMs: gapMs };
@@ -84,7 +84,7 @@ function lostCause({ from, group, last, gapMs, isPortClosed }: TakeoverFacts): C
   return { cause: 'node-lost', outageMs: gapMs !== null && gapMs > beaconMs ? gapMs : null };
 }
 
-function reportedCause({ from, group, status, last, gapMs }: TakeoverFacts): CauseVerdict {
+function reportedCause({ from, group, status, last, gapMs }: TakeoverFacts): FoundCause {
   if (status.vrrp === null) return { cause: 'leader-change' };
   if (last === null) return { cause: 'unknown' };
   const { problems, vrrp, notReady, notReadyReason } = last.report;
@@ -100,15 +100,12 @@ function reportedCause({ from, group, status, last, gapMs }: TakeoverFacts): Cau
   return { cause: 'not-ready', text: `${from} was not ready: ${notReadyReason}.` };
 }
 
-function withPathFault(
-  verdict: CauseVerdict,
-  { group, last, masterAtMs }: TakeoverFacts,
-): CauseVerdict {
-  const { cause, outageMs } = verdict;
+function withPathFault(found: FoundCause, { group, last, masterAtMs }: TakeoverFacts): FoundCause {
+  const { cause, outageMs } = found;
   const fault = last?.report.pathFault;
-  if (!last || !fault?.groups.includes(group)) return verdict;
+  if (!last || !fault?.groups.includes(group)) return found;
   const isOver = last.atMs - fault.seenAgoMs < masterAtMs - recheckMs;
-  if (isOver || cause === 'keepalived-stopped' || cause === 'vrrp-priority') return verdict;
+  if (isOver || cause === 'keepalived-stopped' || cause === 'vrrp-priority') return found;
   const sinceMs = fault.workedAgoMs === null ? masterAtMs : last.atMs - fault.workedAgoMs;
   const failedMs = sinceMs < masterAtMs ? masterAtMs - sinceMs : null;
   return { cause, text: `${fault.message}.`, outageMs: failedMs ?? outageMs ?? null };

@@ -1,6 +1,6 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { noteFactor } from '../data-thread/messages/channel.ts';
-import { Verdict } from '../data-thread/messages/peer-message.ts';
+import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { RecordReader, RecordWriter } from '../data-thread/messages/record-list.ts';
 import { Reason, RowNote } from '../data-thread/planner/plan-facts.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
@@ -54,13 +54,13 @@ export class RowQueue extends KeyQueue {
       sent.push(key);
     }
     if (sent.count === 0) return;
-    for (const verdict of await write(page)) {
+    for (const result of await write(page)) {
       sent.shift(key);
       const slot = table.findProbe(key);
-      if (verdict !== Verdict.taken) countRefusal(verdict, this.#context);
+      if (result !== WriteResult.taken) countRefusal(result, this.#context);
       // A row that has changed meanwhile may be of the tuple's next connection. It is queued again.
       if (this.#reason <= Reason.dumped && slot >= 0 && table.localIndex(slot) <= index)
-        this.#onVerdict(slot, verdict);
+        this.#onResult(slot, result);
     }
   }
 
@@ -82,14 +82,14 @@ export class RowQueue extends KeyQueue {
     return owner | (isNewer ? RowNote.olderRival : RowNote.newerRival);
   }
 
-  #onVerdict(slot: number, verdict: number): void {
+  #onResult(slot: number, result: number): void {
     const { table, retries, mode } = this.#context;
-    if (verdict === Verdict.taken)
+    if (result === WriteResult.taken)
       changeFlags(table, slot, inKernel | seenInKernel, destroyedHere | cutShort);
     else changeFlags(table, slot, 0, inKernel);
-    if (verdict === Verdict.later || verdict === -Errno.eexist) retries.add(slot);
+    if (result === WriteResult.later || result === -Errno.eexist) retries.add(slot);
     // The active node's kernel has given the NAT port to another flow of the table. The next resync deletes this row.
-    else if (verdict === Verdict.replyInUse && mode() === 'active' && table.findRival(slot) >= 0)
+    else if (result === WriteResult.replyInUse && mode() === 'active' && table.findRival(slot) >= 0)
       changeFlags(table, slot, seenInKernel | destroyedHere);
   }
 }
@@ -137,10 +137,10 @@ export class EndQueue {
       reasons.push(reader.tag);
     }
     if (reasons.length === 0) return;
-    for (const [at, verdict] of (await this.#context.write(page)).entries()) {
-      countRefusal(verdict, this.#context);
-      this.hasLeftovers ||= verdict === Verdict.later;
-      if (verdict === Verdict.taken && reasons[at] === Reason.extra) this.deletedExtras += 1;
+    for (const [at, result] of (await this.#context.write(page)).entries()) {
+      countRefusal(result, this.#context);
+      this.hasLeftovers ||= result === WriteResult.later;
+      if (result === WriteResult.taken && reasons[at] === Reason.extra) this.deletedExtras += 1;
     }
   }
 
@@ -165,11 +165,11 @@ function masterSkips(flow: FlowFields, reason: number, flags: number): boolean {
   return (flags & destroyedHere) !== 0 || (reason === Reason.changed && !isClosingTcp(flow));
 }
 
-function countRefusal(verdict: number, { counters, room, errnoName }: InjectContext): void {
-  if (verdict === Verdict.full) {
+function countRefusal(result: number, { counters, room, errnoName }: InjectContext): void {
+  if (result === WriteResult.full) {
     counters.noRoom += 1;
     room.refused += 1;
-  } else if (verdict === Verdict.incomplete) counters.incomplete += 1;
-  else if (verdict < 0) countBy(counters.kernelFailures, errnoName(-verdict));
-  else if (verdict >= Verdict.originalInUse) countBy(counters.kernelFailures, 'EEXIST');
+  } else if (result === WriteResult.incomplete) counters.incomplete += 1;
+  else if (result < 0) countBy(counters.kernelFailures, errnoName(-result));
+  else if (result >= WriteResult.originalInUse) countBy(counters.kernelFailures, 'EEXIST');
 }

@@ -29,7 +29,7 @@ export interface OwnGateway {
   readonly reference: string;
 }
 
-export type RouteVerdict =
+export type RouteComparison =
   | {
       readonly kind: 'equal';
       readonly present: readonly string[];
@@ -43,7 +43,7 @@ export function compareRoutes(
   legs: Pair<Leg>,
   own: Pair<RouteResult>,
   inputs: ComparisonInputs,
-): RouteVerdict {
+): RouteComparison {
   const theirs = [legs[0].result, legs[1].result] as const;
   if (!isForwarded(theirs)) return { kind: isBetter(legs, own, inputs) ? 'better' : 'unknown' };
   const directions = ([0, 1] as const).map((at) => ({

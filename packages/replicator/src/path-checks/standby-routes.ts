@@ -7,7 +7,7 @@ import {
   type ComparisonInputs,
   compareRoutes,
   type OwnGateway,
-  type RouteVerdict,
+  type RouteComparison,
 } from './route-comparison.ts';
 
 /** The active node sends each of its paths more often than this. */
@@ -18,7 +18,7 @@ interface KnownPath {
   /** With this firewall's names of the interfaces. */
   readonly queries: Pair<RouteQuery>;
   readonly legs: Pair<Leg>;
-  readonly verdict: RouteVerdict;
+  readonly comparison: RouteComparison;
   readonly atMs: number;
 }
 
@@ -37,26 +37,26 @@ export class StandbyRoutes {
   }
 
   get findings(): Compared[] {
-    const untested = this.#verdicts.flatMap((it) =>
+    const untested = this.#comparisons.flatMap((it) =>
       it.kind === 'worse' && it.finding.state === 'untested' ? { ...it.finding, worksOn: [] } : [],
     );
     return [...this.#disputes.findings, ...untested];
   }
 
   get ownGateways(): OwnGateway[] {
-    return this.#verdicts.flatMap((it) => (it.kind === 'equal' ? it.gateways : []));
+    return this.#comparisons.flatMap((it) => (it.kind === 'equal' ? it.gateways : []));
   }
 
   /** The paths that it could not route. After a takeover it would not find them by itself. */
   get unrouted(): Path[] {
-    return [...this.#known.values()].flatMap(({ queries, legs, verdict }) => {
+    return [...this.#known.values()].flatMap(({ queries, legs, comparison }) => {
       const routes = [legs[0].result, legs[1].result] as const;
-      return verdict.kind === 'worse' && isForwarded(routes) ? new Path(queries, routes) : [];
+      return comparison.kind === 'worse' && isForwarded(routes) ? new Path(queries, routes) : [];
     });
   }
 
-  get #verdicts(): RouteVerdict[] {
-    return [...this.#known.values()].map((it) => it.verdict);
+  get #comparisons(): RouteComparison[] {
+    return [...this.#known.values()].map((it) => it.comparison);
   }
 
   /** @returns the ids of the paths that differ, and the networks whose routes are present */
@@ -76,15 +76,16 @@ export class StandbyRoutes {
     for (const { id, legs } of paths.filter((it) => it.legs.every(isPlanned))) {
       const queries = [localQuery(legs[0]), localQuery(legs[1])] as const;
       const own = [this.#network.route(queries[0]), this.#network.route(queries[1])] as const;
-      const verdict = compareRoutes(legs, own, inputs);
-      if (this.#known.size < pathsMax) this.#known.set(id, { queries, legs, verdict, atMs: nowMs });
-      if (verdict.kind === 'better') found.better.push(id);
-      if (verdict.kind === 'equal') found.present.push(...verdict.present);
-      if (verdict.kind === 'worse' && verdict.finding.state === 'fails') {
+      const comparison = compareRoutes(legs, own, inputs);
+      if (this.#known.size < pathsMax)
+        this.#known.set(id, { queries, legs, comparison, atMs: nowMs });
+      if (comparison.kind === 'better') found.better.push(id);
+      if (comparison.kind === 'equal') found.present.push(...comparison.present);
+      if (comparison.kind === 'worse' && comparison.finding.state === 'fails') {
         found.worse.push(id);
         this.#disputes.note(
           id,
-          { ...verdict.finding, worksOn: [inputs.active] },
+          { ...comparison.finding, worksOn: [inputs.active] },
           waitMsOf(legs),
           nowMs,
         );

@@ -1,6 +1,6 @@
 import { FlowAttribute, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { AF_INET, ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
-import { Verdict } from '../data-thread/messages/peer-message.ts';
+import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { ipv4Word } from '../flows/ipv4-set.ts';
 import { type Clock, Errno, type KernelView, syntheticDestination } from '../ports.ts';
@@ -66,10 +66,10 @@ export class SyntheticEntry {
   }
 
   async #write(): Promise<boolean> {
-    let verdicts = await this.#createAndDelete();
+    let results = await this.#createAndDelete();
     // The last run of the daemon may have exited between the two.
-    if (verdicts[0] === -Errno.eexist) verdicts = await this.#createAndDelete();
-    return verdicts.every((verdict) => verdict === Verdict.taken);
+    if (results[0] === -Errno.eexist) results = await this.#createAndDelete();
+    return results.every((result) => result === WriteResult.taken);
   }
 
   async #createAndDelete(): Promise<number[]> {
@@ -79,10 +79,10 @@ export class SyntheticEntry {
     flow.replyL4 = (flow.replyL4 % 0xffff) + 1;
     flow.originalL4 = (flow.replyL4 << 16) >>> 0;
     this.#awaitedSinceMs ??= clock.nowMs();
-    const results = await Promise.all([
+    const answers = await Promise.all([
       kernel.order(Reason.copy, [flow]),
       kernel.order(Reason.delete, [flow]),
     ]);
-    return results.map(([verdict]) => verdict!);
+    return answers.map(([result]) => result!);
   }
 }

@@ -1,5 +1,5 @@
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../calls/messages.ts';
-import { Verdict } from '../data-thread/messages/peer-message.ts';
+import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { packFlows } from '../flows/packed-flows.ts';
 import type { TableContext } from '../group-context.ts';
 import { countBy } from '../metrics.ts';
@@ -23,11 +23,11 @@ export class Forwarders {
     return this.#context.clock.nowMs() - this.#receivedAtMs < quietMsMax;
   }
 
-  /** This standby forwards. @param verdict by which one of its flows has just lost a conflict, for the active node to count */
-  announce(verdict = 0): void {
+  /** This standby forwards. @param result by which one of its flows has just lost a conflict, for the active node to count */
+  announce(result = 0): void {
     const { state, consensus, clock, newId, group, options } = this.#context;
     const { node, epoch } = state.group(group);
-    if (verdict === 0 && clock.nowMs() - this.#sentAtMs < intervalMs) return;
+    if (result === 0 && clock.nowMs() - this.#sentAtMs < intervalMs) return;
     if (node === null || node === options.node) return;
     this.#sentAtMs = clock.nowMs();
     const report = {
@@ -36,16 +36,16 @@ export class Forwarders {
       kind: PeerMessageKind.report,
       id: newId(),
       epoch,
-      sequence: verdict,
+      sequence: result,
     };
     consensus.sendDirect(node, encodePeerMessage({ ...report, operations: packFlows([]) }));
   }
 
-  onReport({ node, sequence: verdict }: PeerMessage): void {
+  onReport({ node, sequence: result }: PeerMessage): void {
     const { clock, counters } = this.#context;
     this.#receivedAtMs = clock.nowMs();
     this.members.add(node);
-    if (verdict > 0)
-      countBy(counters.relayConflicts, verdict === Verdict.replyInUse ? 'reply' : 'original');
+    if (result > 0)
+      countBy(counters.relayConflicts, result === WriteResult.replyInUse ? 'reply' : 'original');
   }
 }

@@ -1,5 +1,5 @@
 import { FlowAttribute, FlowRecord, type FlowTable } from '@raftwall/flow-table';
-import { Verdict } from '../data-thread/messages/peer-message.ts';
+import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { RecordWriter } from '../data-thread/messages/record-list.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import type { FirewallContext } from '../group/group-parts.ts';
@@ -34,8 +34,8 @@ export async function writeSavedFlows(
         if ((flows.attributes(slot) & FlowAttribute.master) === master) add(slot);
       });
       if (page.count === 0) continue;
-      const verdicts = await dataThread.write(page, outageSeconds);
-      counts.written += verdicts.filter((it) => it === Verdict.taken).length;
+      const results = await dataThread.write(page, outageSeconds);
+      counts.written += results.filter((it) => it === WriteResult.taken).length;
     }
   }
   return counts;

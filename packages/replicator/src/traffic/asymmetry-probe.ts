@@ -1,7 +1,7 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { encodePeerMessage, type PeerMessage, PeerMessageKind } from '../calls/messages.ts';
-import { Verdict } from '../data-thread/messages/peer-message.ts';
+import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { natStatus, replyKeyOf, sameKey } from '../flows/flow-place.ts';
 import { flowText } from '../flows/flow-text.ts';
@@ -185,9 +185,9 @@ export class AsymmetryProbe {
       copies.push(withTimeout(flow, timeoutSeconds));
       return name;
     });
-    const verdicts = await kernel.order(Reason.copy, copies);
+    const results = await kernel.order(Reason.copy, copies);
     for (const [at, name] of names.entries()) {
-      if (verdicts[at] !== Verdict.taken) this.#watched.delete(name);
+      if (results[at] !== WriteResult.taken) this.#watched.delete(name);
     }
   }
 

@@ -54,7 +54,7 @@ it.each([
   [{ workedAgoMs: null }, { text: 'eth0 is dead.', outageMs: null }],
   [{ seenAgoMs: 8_000 }, { text: 'fw1 was not ready: it is full.' }],
   [{ groups: ['red'] }, { text: 'fw1 was not ready: it is full.' }],
-])('a failed path with %o', (change, verdict) => {
+])('a failed path with %o', (change, found) => {
   const pathFault = {
     groups: ['blue'],
     message: 'eth0 is dead',
@@ -66,7 +66,7 @@ it.each([
   const status = { members: [{ id: 'fw1', reachable: true }], vrrp: { mode: 'follow' } };
   const move = { from: 'fw1', group: 'blue', plan: null, masterAtMs: 0, activeAtMs: 0, gapMs: 100 };
   const facts = { ...move, status, last: { report, atMs: 1_000 } };
-  expect(causeOf(facts, 1_000)).toEqual({ cause: 'not-ready', ...verdict });
+  expect(causeOf(facts, 1_000)).toEqual({ cause: 'not-ready', ...found });
 });
 
 it('a start after a crash is not planned', () => {

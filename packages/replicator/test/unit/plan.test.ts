@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { Verdict } from '../../src/data-thread/messages/peer-message.ts';
+import { WriteResult } from '../../src/data-thread/messages/peer-message.ts';
 import { plan } from '../../src/data-thread/planner/plan.ts';
 import { Reason, RowNote } from '../../src/data-thread/planner/plan-facts.ts';
 import { isReplied } from '../../src/flows/tcp-tracking.ts';
@@ -48,10 +48,11 @@ function decide(reason: string, facts) {
   const isInTheWay = Boolean(found.same ?? found.other);
   const looksUp = first.action === 'look-up' || (first.action === 'create' && isInTheWay);
   const { action, verdict, reports, setsLiberal } = looksUp ? plan(wanted, found, role) : first;
-  if (action === 'create' && isInTheWay) return verdict === Verdict.clashed ? 'clash' : 'replace';
+  if (action === 'create' && isInTheWay)
+    return verdict === WriteResult.clashed ? 'clash' : 'replace';
   if (action !== 'none') return action;
   if (reports || setsLiberal) return reports ? 'report' : 'liberal';
-  return verdict === Verdict.later ? 'retry' : 'nothing';
+  return verdict === WriteResult.later ? 'retry' : 'nothing';
 }
 
 /** By reason and situation: the result, and examples. */

@@ -115,7 +115,7 @@ export const DataEvent = {
   written: 6,
   /** The entry was deleted, because another flow has one of its tuples. */
   displaced: 7,
-  /** The flow's pending record will not be committed, so its row counts again. If its entry has lost a conflict, the value is the `Verdict`; negative for a copy. */
+  /** The flow's pending record will not be committed, so its row counts again. If its entry has lost a conflict, the value is the `WriteResult`; negative for a copy. */
   dropped: 8,
   /** The entry is ahead of the log. */
   ahead: 9,
@@ -167,7 +167,7 @@ export interface DataEvents {
   readonly hasUnreported: boolean;
 }
 
-/** For each flow of a `write`, a `Verdict` or a negative errno. Errnos for an `expect`. For a `lookup`, entries with their positions as tags, and the value 1 if they are ahead of the log. */
+/** For each flow of a `write`, a `WriteResult` or a negative errno. Errnos for an `expect`. For a `lookup`, entries with their positions as tags, and the value 1 if they are ahead of the log. */
 export type DataResult = Int32Array | Uint8Array | null;
 
 export type FromDataThread =

@@ -7,7 +7,7 @@ export const MessageKind = {
   state: 1,
   /** The tuples of held packets. */
   ask: 2,
-  /** One `Verdict` for each record of a `state`, or the entries that an `ask` has found. */
+  /** One `WriteResult` for each record of a `state`, or the entries that an `ask` has found. */
   answer: 3,
 } as const;
 
@@ -20,7 +20,7 @@ export const MessageFlag = {
   urgent: 8,
 } as const;
 
-export const Verdict = {
+export const WriteResult = {
   /** The record may be taken when it is repeated. */
   later: 0,
   /** The kernel has the flow. */

@@ -10,15 +10,15 @@ import {
   isHalfOpenTcp,
   isOpenTcp,
 } from '../../flows/tcp-tracking.ts';
-import { Verdict } from '../messages/peer-message.ts';
+import { WriteResult } from '../messages/peer-message.ts';
 import { type Decision, lookUp, refuse, report, take } from './decision.ts';
 import { type Found, Reason, type Role, type Wanted } from './plan-facts.ts';
 import { isUnseenConnection } from './plan-row.ts';
 
 /** Linux hosts give a connection up after about this time without an answer. */
 const absentMsMax = 900_000;
-const stays = refuse(Verdict.obsolete);
-const waits = refuse(Verdict.later);
+const stays = refuse(WriteResult.obsolete);
+const waits = refuse(WriteResult.later);
 const goes = take('delete');
 
 /** The table has no row for the flow. Its entry is reported if it lives on here, and is otherwise deleted. */
@@ -44,7 +44,7 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
   // This may be a newer connection than the row's. It stays until the log's next delete, or until a resync reports it.
   if (reason !== Reason.extra && isUnseenConnection(wanted, entry, role))
     return role.hold.idleMs(entry, !role.forwards) > wanted.ageMs ? goes : waits;
-  return livesOn(wanted, entry, role) ? { ...report, verdict: Verdict.obsolete } : goes;
+  return livesOn(wanted, entry, role) ? { ...report, result: WriteResult.obsolete } : goes;
 }
 
 /** An operator has deleted the connection on the former MASTER. Its copy goes here too, unless the entry shows that it is the tuple's next connection. */

@@ -12,7 +12,7 @@ import {
 } from '../../flows/tcp-tracking.ts';
 import { graceSeconds } from '../../kernel/entry-timeouts.ts';
 import { isInjectable } from '../../kernel/refused-attributes.ts';
-import { repeatMs, Verdict } from '../messages/peer-message.ts';
+import { repeatMs, WriteResult } from '../messages/peer-message.ts';
 import { covers, phaseOf, supersedes } from '../records/merge.ts';
 import type { Pending } from '../records/pending-records.ts';
 import { type Decision, lookUp, nothing, refuse, take } from './decision.ts';
@@ -25,22 +25,23 @@ export function planRecord(wanted: Wanted, found: Found | null, role: Role): Dec
   const mayHaveClosed = hasMissedClose || isOfTenure(wanted, role);
   if (found === null) return mayHaveClosed ? lookUp : planExpected(wanted, role);
   const { same, other } = found;
-  if (same !== null && mayBeNext(wanted, same, role)) return refuse(Verdict.later);
+  if (same !== null && mayBeNext(wanted, same, role)) return refuse(WriteResult.later);
   if (same !== null && !found.hasRaced && wasReplaced(wanted, same, role))
-    return { ...refuse(Verdict.obsolete), reports: 'next' };
-  if (mayHaveClosed && (same === null || !sameReply(same, flow))) return refuse(Verdict.obsolete);
-  if (hasMissedClose && same !== null && isClosingTcp(same)) return refuse(Verdict.obsolete);
+    return { ...refuse(WriteResult.obsolete), reports: 'next' };
+  if (mayHaveClosed && (same === null || !sameReply(same, flow)))
+    return refuse(WriteResult.obsolete);
+  if (hasMissedClose && same !== null && isClosingTcp(same)) return refuse(WriteResult.obsolete);
   // A resumed MASTER's kernel has seen every close, so its open entry is the tuple's next connection.
   if (same && isClosingTcp(flow) && (isNextHandshake(same) || (role.hasResumed && isOpenTcp(same))))
-    return refuse(Verdict.obsolete);
+    return refuse(WriteResult.obsolete);
   if (same !== null && sameReply(same, flow)) return planSame(wanted, same, found.hasRaced, role);
   if (record.isLogged && record.entry !== 'present') {
-    if (isClosingTcp(flow)) return refuse(Verdict.obsolete);
+    if (isClosingTcp(flow)) return refuse(WriteResult.obsolete);
     // The row will bring the flow. Only a held reply cannot wait for that, because it has to find a clash.
-    if (role.mode !== 'active' && record.source !== 'claim') return refuse(Verdict.later);
+    if (role.mode !== 'active' && record.source !== 'claim') return refuse(WriteResult.later);
   }
   if (same !== null && !isDecided(record, role) && !mayReplace(flow, record, same))
-    return refuse(isClosingTcp(flow) ? Verdict.obsolete : Verdict.originalInUse);
+    return refuse(isClosingTcp(flow) ? WriteResult.obsolete : WriteResult.originalInUse);
   return other === null ? create(wanted, role) : planOther(wanted, other, found.otherKey, role);
 }
 
@@ -56,7 +57,7 @@ function planExpected(wanted: Wanted, role: Role): Decision {
 function create(wanted: Wanted, role: Role): Decision {
   const { flow, record } = wanted;
   if (!isInjectable(flow) || (record!.isLogged && !role.isAdmitted(flow)))
-    return refuse(Verdict.obsolete);
+    return refuse(WriteResult.obsolete);
   return take('create', secondsOf(wanted, role));
 }
 
@@ -109,17 +110,17 @@ function isOfTenure(wanted: Wanted, role: Role): boolean {
 function planOther(wanted: Wanted, other: FlowFields, known: Known, role: Role): Decision {
   const [flow, record] = [wanted.flow, wanted.record!];
   const [standing, created] = [standingOf(known, other), create(wanted, role)];
-  if (isClosedTcp(flow)) return refuse(Verdict.obsolete);
+  if (isClosedTcp(flow)) return refuse(WriteResult.obsolete);
   if (standing === 'over' || isStray(other, flow) || created.action === 'none') return created;
   if (record.source === 'claim') {
-    if (!isReplied(other)) return { ...created, verdict: Verdict.clashed };
+    if (!isReplied(other)) return { ...created, result: WriteResult.clashed };
     // The firewall that gave out the port lacks the other flow, so that has expired.
     if (isHalfOpenTcp(other) || (standing === 'logged' && !isOpenTcp(other))) return created;
   }
   // If the other flow is unreplied here, its held reply has yet to find the clash.
   const isFree =
     isDecided(record, role) && standing === 'logged' && (isReplied(other) || !role.forwards);
-  return isFree ? created : refuse(Verdict.replyInUse);
+  return isFree ? created : refuse(WriteResult.replyInUse);
 }
 
 /** `over`: the entry's connection is closed or replaced. `new`: other firewalls may not know of it. */
@@ -196,10 +197,11 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
   if (phaseOf(entry) > phaseOf(flow)) {
     if (record.entry === 'present' && hasRaced) return take('update', seconds);
     const hasBegunHere = isOfEarlierRun(wanted, role) || isOfTenure(wanted, role);
-    if (isClosedTcp(entry) && checksWindows(entry) && hasBegunHere) return refuse(Verdict.obsolete);
+    if (isClosedTcp(entry) && checksWindows(entry) && hasBegunHere)
+      return refuse(WriteResult.obsolete);
     // An update could not reset the windows and flags of the earlier connection.
     return record.entry === 'present' || record.isLogged
-      ? refuse(Verdict.obsolete)
+      ? refuse(WriteResult.obsolete)
       : create(wanted, role);
   }
   const isTcp = flow.protocol === Protocol.tcp;

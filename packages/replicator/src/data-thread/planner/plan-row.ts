@@ -14,7 +14,7 @@ import {
 } from '../../flows/tcp-tracking.ts';
 import { expiringSeconds, graceSeconds, movedSecondsMin } from '../../kernel/entry-timeouts.ts';
 import { isInjectable } from '../../kernel/refused-attributes.ts';
-import { Verdict } from '../messages/peer-message.ts';
+import { WriteResult } from '../messages/peer-message.ts';
 import { type Decision, lookUp, nothing, refuse, report, take } from './decision.ts';
 import { type Found, type Known, Reason, type Role, RowNote, type Wanted } from './plan-facts.ts';
 import { isNextHandshake } from './plan-record.ts';
@@ -29,9 +29,9 @@ export function planRow(row: Wanted, found: Found | null, role: Role): Decision 
   // While events are being lost, the record's entry may have gone without one.
   const mayBeGone = events === 'losing' && row.record?.entry === 'present' && !found?.same;
   if (isRecordNewer(row, role) && !mayBeGone)
-    return isContested(row, role) ? refuse(Verdict.later) : nothing;
+    return isContested(row, role) ? refuse(WriteResult.later) : nothing;
   if (!isInjectable(flow))
-    return refuse(isClosingTcp(flow) ? Verdict.obsolete : Verdict.incomplete);
+    return refuse(isClosingTcp(flow) ? WriteResult.obsolete : WriteResult.incomplete);
   // A close must not hit the handshake of the tuple's next connection.
   if (isClosingTcp(flow) && row.isRecent) return nothing;
   if (found === null) {
@@ -44,7 +44,7 @@ export function planRow(row: Wanted, found: Found | null, role: Role): Decision 
   }
   // A MASTER had the entry, so it has just ended here.
   if (mode === 'addOnly' && reason === Reason.changed && isClosingTcp(flow) && found.same === null)
-    return refuse(Verdict.obsolete);
+    return refuse(WriteResult.obsolete);
   return (
     (found.same && keepSameKey(row, found.same, role)) ??
     (found.other && keepOther(row, found.other, found.otherKey, role)) ??
@@ -97,16 +97,16 @@ function keepSameKey(row: Wanted, entry: FlowFields, role: Role): Decision | nul
   const { flow } = row;
   const { mode, forwards, hold } = role;
   const hasSameNat = sameReply(flow, entry);
-  if (mode === 'active') return hasSameNat ? nothing : refuse(Verdict.originalInUse);
+  if (mode === 'active') return hasSameNat ? nothing : refuse(WriteResult.originalInUse);
   if (isClosingTcp(flow) && forwards && isNextHandshake(entry)) return nothing;
   if ((!hasSameNat || isClosingTcp(flow)) && isUnseenConnection(row, entry, role))
     return keepIfLater(row, entry, role);
   if (mode === 'addOnly') {
     if (hold.isEarlierUse(entry, flow)) return null;
     if (hasSameNat) return hasMissedClose(row, entry, role) ? write('update', flow, role) : nothing;
-    return masterKeeps(row, entry, row, role) ? refuse(Verdict.originalInUse) : null;
+    return masterKeeps(row, entry, row, role) ? refuse(WriteResult.originalInUse) : null;
   }
-  if (!hasSameNat) return row.isRecent ? refuse(Verdict.later) : null;
+  if (!hasSameNat) return row.isRecent ? refuse(WriteResult.later) : null;
   if (hasClosedOnOwner(row, entry, role)) return report;
   // An update could not reset the windows and flags of an earlier connection.
   if (isClosingTcp(entry) && !isClosingTcp(flow)) return null;
@@ -149,15 +149,15 @@ function keepOther(row: Wanted, entry: FlowFields, known: Known, role: Role): De
   const { flow, notes } = row;
   const { record } = known;
   if (role.mode === 'addOnly' && isStray(entry, flow)) return null;
-  if (role.mode === 'active' || notes & RowNote.newerRival) return refuse(Verdict.replyInUse);
+  if (role.mode === 'active' || notes & RowNote.newerRival) return refuse(WriteResult.replyInUse);
   const isAhead =
     record?.entry === 'present' && !record.isCovered && record.phase < TcpState.lastAck;
   // The closed connection has expired here, and packets have taken its port.
   if (isClosedTcp(flow) && !isClosedTcp(entry) && (role.forwards || isAhead))
-    return refuse(Verdict.obsolete);
-  if (isAhead || known.isRecent) return refuse(Verdict.later);
+    return refuse(WriteResult.obsolete);
+  if (isAhead || known.isRecent) return refuse(WriteResult.later);
   return role.mode === 'addOnly' && masterKeeps(row, entry, known, role)
-    ? refuse(Verdict.replyInUse)
+    ? refuse(WriteResult.replyInUse)
     : null;
 }
 

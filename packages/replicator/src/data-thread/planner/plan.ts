@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { Verdict } from '../messages/peer-message.ts';
+import { WriteResult } from '../messages/peer-message.ts';
 import { type Decision, refuse, take } from './decision.ts';
 import { planEnd } from './plan-end.ts';
 import { type Found, Reason, type Role, type Wanted } from './plan-facts.ts';
@@ -30,9 +30,9 @@ function decide(wanted: Wanted, found: Found | null, role: Role): Decision {
   if (reason === Reason.copy) return take('create', flow.timeoutSeconds);
   if (reason >= Reason.closed) return planEnd(wanted, found, role);
   // An entry outside the replication filter belongs to this firewall alone.
-  if (found?.same && !role.isReplicated(found.same)) return refuse(Verdict.originalInUse);
-  if (found?.other && !role.isReplicated(found.other)) return refuse(Verdict.replyInUse);
+  if (found?.same && !role.isReplicated(found.same)) return refuse(WriteResult.originalInUse);
+  if (found?.other && !role.isReplicated(found.other)) return refuse(WriteResult.replyInUse);
   if (reason === Reason.pending) return planRecord(wanted, found, role);
-  if (role.mode === 'blocked') return refuse(Verdict.obsolete);
+  if (role.mode === 'blocked') return refuse(WriteResult.obsolete);
   return reason <= Reason.dumped ? planRow(wanted, found, role) : planMove(wanted, found, role);
 }

@@ -9,7 +9,7 @@ import {
 } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import { KernelEventKind } from '../../ports.ts';
-import { Verdict } from '../messages/peer-message.ts';
+import { WriteResult } from '../messages/peer-message.ts';
 import type { RecordWriter } from '../messages/record-list.ts';
 import { type Merged, merge, phaseOf, type Version } from './merge.ts';
 
@@ -47,7 +47,7 @@ export class Pending {
   /** It is unwritten, and the writer has had no time for it in an earlier turn. */
   isBacklog = false;
   /** Of the last write, here or for a held reply. */
-  verdict: number = Verdict.later;
+  result: number = WriteResult.later;
   /** The last epoch whose active node has got the connection, and the last that has got all of the record. */
   openedIn = 0;
   reportedIn = 0;

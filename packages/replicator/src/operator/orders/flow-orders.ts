@@ -1,5 +1,5 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
-import { Verdict } from '../../data-thread/messages/peer-message.ts';
+import { WriteResult } from '../../data-thread/messages/peer-message.ts';
 import { Reason } from '../../data-thread/planner/plan-facts.ts';
 import type { Firewall } from '../../firewall/firewall.ts';
 import type { TrafficGroup } from '../../group/traffic-group.ts';
@@ -14,7 +14,7 @@ export function isInCharge({ applier, activity, parts }: TrafficGroup): boolean 
  * Changes one page of flows in the kernel. That sends no events for the node's own writes, so capture is informed here.
  *
  * @param mark Without one, the flows are deleted.
- * @returns a verdict or a negative errno for each
+ * @returns a result or a negative errno for each
  */
 export async function writeOrder(
   firewall: Firewall,
@@ -28,20 +28,20 @@ export async function writeOrder(
     }
   }
   const reason = mark === undefined ? Reason.delete : Reason.mark;
-  const verdicts = await firewall.context.kernel.order(reason, flows);
+  const results = await firewall.context.kernel.order(reason, flows);
   const groups = firewall.groups.filter(isInCharge);
   for (const [at, flow] of flows.entries()) {
     const group = firewall.groupOfFlow(flow);
     if (group === undefined || !groups.includes(group)) continue;
     const { capture, domain, revoked } = group.parts;
     if (reason === Reason.mark) {
-      if (verdicts[at] === Verdict.taken) capture.marked(flow);
-    } else if (verdicts[at]! >= 0) {
+      if (results[at] === WriteResult.taken) capture.marked(flow);
+    } else if (results[at]! >= 0) {
       // A flow that the kernel lacks has ended too.
       capture.deleted(flow);
       if (domain.contains(flow)) revoked.add(flow);
     }
   }
   for (const { parts } of groups) parts.capture.flush();
-  return verdicts;
+  return results;
 }

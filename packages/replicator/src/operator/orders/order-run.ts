@@ -1,6 +1,6 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { commitCaptured } from '../../capture/settle.ts';
-import { Verdict } from '../../data-thread/messages/peer-message.ts';
+import { WriteResult } from '../../data-thread/messages/peer-message.ts';
 import { Reason } from '../../data-thread/planner/plan-facts.ts';
 import { RefusalError } from '../../errors.ts';
 import type { Firewall } from '../../firewall/firewall.ts';
@@ -165,18 +165,18 @@ export class OrderRun {
   }
 
   async #write(flows: readonly FlowFields[]): Promise<void> {
-    const verdicts = await writeOrder(this.#firewall, flows, this.#order.mark);
-    this.#noteRefusals(verdicts);
+    const results = await writeOrder(this.#firewall, flows, this.#order.mark);
+    this.#noteRefusals(results);
     for (const [at, flow] of flows.entries()) {
-      if (verdicts[at] !== Verdict.taken) continue;
+      if (results[at] !== WriteResult.taken) continue;
       if (this.#sample.length < sampleFlowsMax) this.#sample.push(flowText(flow));
       const group = this.#groupOf(flow);
       this.#changed.set(group, (this.#changed.get(group) ?? 0) + 1);
     }
   }
 
-  #noteRefusals(verdicts: Int32Array): void {
-    for (const verdict of verdicts) if (verdict < 0) this.#errno = -verdict;
+  #noteRefusals(results: Int32Array): void {
+    for (const result of results) if (result < 0) this.#errno = -result;
   }
 
   /** @param epoch at the start of the order. The changes that capture had are lost when it ends. */

@@ -1,5 +1,5 @@
 import { giveAnswer } from '../../calls/answer.ts';
-import { type CauseVerdict, causeOf, reportMs, verdictMs } from '../../health/failover-cause.ts';
+import { causeMs, causeOf, type FoundCause, reportMs } from '../../health/failover-cause.ts';
 import { takeoversOf } from '../../health/failover-history.ts';
 import { encodeTakeover, type Takeover, takeoverTopic } from '../../log/activation-log.ts';
 import { CommandKind } from '../../log/command.ts';
@@ -17,7 +17,7 @@ const retryForMs = 30_000;
 export class TakeoverRecorder {
   readonly #node: AdministeredNode;
   readonly #board: StatusBoard;
-  /** Each waits `verdictMs` at most. */
+  /** Each waits `causeMs` at most. */
   #waiting: readonly Promotion[] = [];
   /** Group names. A daemon that starts as MASTER has not taken over, even if its checkpoint names another node. */
   readonly #wasBackup = new Set<string>();
@@ -25,8 +25,8 @@ export class TakeoverRecorder {
   readonly #firstEpochs = new Map<string, number>();
   /** The node forwarded long before it could become active, so the time until then is no duration of the takeover. */
   readonly #withoutQuorum = new WeakSet<Promotion>();
-  /** By group: the first verdict on its newest takeover. The symptom may be over before the wait for its cause is. */
-  readonly #symptoms = new Map<string, { masterAtMs: number; verdict: CauseVerdict }>();
+  /** By group: the first cause that was found for its newest takeover. The symptom may be over before the wait for its cause is. */
+  readonly #symptoms = new Map<string, { masterAtMs: number; found: FoundCause }>();
   /** By index: when a record that the log still lacks is proposed again. */
   readonly #retryAtMs = new Map<number, number>();
   #lackedQuorumAtMs = Number.NEGATIVE_INFINITY;
@@ -140,19 +140,19 @@ export class TakeoverRecorder {
     if (unlogged?.from === from && unlogged.detail === detail) return unlogged;
     const sinceMs = this.#node.dependencies.clock.nowMs() - masterAtMs;
     const atMs = unlogged?.atMs ?? Math.round(this.#wallClockMs - sinceMs);
-    const verdict =
+    const found =
       from !== null && detail !== undefined
-        ? this.#rebootVerdict(from, atMs, status)
-        : this.#verdictOf(from, promotion, status);
-    if (verdict === null) return null;
-    const { cause, text } = verdict;
+        ? this.#rebootCause(from, atMs, status)
+        : this.#findCause(from, promotion, status);
+    if (found === null) return null;
+    const { cause, text } = found;
     // Routers and other failover managers move the traffic at a time that is not known here.
     const followsVips = status.vrrp !== null && !status.routed && !status.routing;
-    const outageMs = followsVips && verdict.outageMs ? Math.ceil(verdict.outageMs) : undefined;
+    const outageMs = followsVips && found.outageMs ? Math.ceil(found.outageMs) : undefined;
     return { from: from ?? '', atMs, durationMs: 0, cause, text, detail, outageMs };
   }
 
-  #rebootVerdict(from: string, atMs: number, { node, restore }: NodeStatus): CauseVerdict {
+  #rebootCause(from: string, atMs: number, { node, restore }: NodeStatus): FoundCause {
     const stamp = this.#node.dependencies.disk?.stamp;
     const last = stamp?.saved ?? stamp?.synced;
     // A standby with old flows may have been off for much longer than the MASTER.
@@ -164,7 +164,7 @@ export class TakeoverRecorder {
     };
   }
 
-  #verdictOf(from: string | null, promotion: Promotion, status: NodeStatus): CauseVerdict | null {
+  #findCause(from: string | null, promotion: Promotion, status: NodeStatus): FoundCause | null {
     const { group, epoch, masterAtMs, activeAtMs } = promotion;
     if (from === null) return { cause: epoch === 1 ? 'first-start' : 'unknown' };
     if (!this.#wasBackup.has(group))
@@ -175,14 +175,14 @@ export class TakeoverRecorder {
     const nowMs = this.#node.dependencies.clock.nowMs();
     const last = this.#board.lastReportOf(from);
     const isPortClosed = this.#board.isPortClosed(from);
-    const verdict = causeOf({ ...promotion, from, status, last, isPortClosed }, nowMs);
+    const found = causeOf({ ...promotion, from, status, last, isPortClosed }, nowMs);
     const first = this.#symptoms.get(group);
     if (first?.masterAtMs === masterAtMs) {
-      if (verdict?.text !== undefined) return verdict;
-      return nowMs - activeAtMs < verdictMs ? null : first.verdict;
+      if (found?.text !== undefined) return found;
+      return nowMs - activeAtMs < causeMs ? null : first.found;
     }
-    if (!verdict?.isSymptom || nowMs - activeAtMs >= verdictMs) return verdict;
-    this.#symptoms.set(group, { masterAtMs, verdict });
+    if (!found?.isSymptom || nowMs - activeAtMs >= causeMs) return found;
+    this.#symptoms.set(group, { masterAtMs, found });
     return null;
   }
 }
