@@ -63,7 +63,7 @@ export class ReplicatorCounters {
   kernelCreates = 0;
   kernelUpdates = 0;
   kernelDeletes = 0;
-  /** Holds that were ended when this node began to see the flows' packets (rule K14). */
+  /** Extensions that were ended when this node began to see the flows' packets (rule K14). */
   rearmed = 0;
   /** TCP flows that were excused from the window check when this node lost the epoch (rule K10). */
   windowsExcused = 0;

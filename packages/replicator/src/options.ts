@@ -94,10 +94,10 @@ export interface CaptureOptions {
   readonly pendingFlowsMax: number;
   /** Flows that wait for a look-up in the kernel because their events lack attributes. */
   readonly lookupsMax: number;
-  /** How long a DESTROY that a lost address may have caused is held (rule K6): at least three adverts of VRRP. */
+  /** How long a DESTROY that a lost address may have caused is deferred (rule K6): at least three adverts of VRRP. */
   readonly destroyHoldMs: number;
-  /** Such DESTROYs held at a time. */
-  readonly heldDestroysMax: number;
+  /** Such DESTROYs deferred at a time. */
+  readonly deferredDestroysMax: number;
   /** Expectations of helpers that wait for their flows; beyond it new ones are left to the next comparison. */
   readonly expectationsMax: number;
 }
@@ -119,7 +119,7 @@ export const captureDefaults: CaptureOptions = {
   pendingFlowsMax: 65_536,
   lookupsMax: 8_192,
   destroyHoldMs: 1_000,
-  heldDestroysMax: 262_144,
+  deferredDestroysMax: 262_144,
   expectationsMax: 8_192,
 };
 
@@ -139,12 +139,12 @@ export interface ApplierOptions {
   /** Bytes of waiting deletes; beyond it they are dropped and a reconcile is due. */
   readonly queueBytesMax: number;
   /** Added to the remaining time of every flow that is not ESTABLISHED TCP, and the least timeout of a copy that is (rule K14). */
-  readonly holdSeconds: number;
+  readonly extensionSeconds: number;
   /** Timeout of ESTABLISHED TCP flows: the kernel's own (nf_conntrack_tcp_timeout_established). */
   readonly tcpEstablishedSeconds: number;
-  /** Timeout of other flows whose own is not known when their hold is ended: the kernel's own (nf_conntrack_udp_timeout_stream). */
+  /** Timeout of other flows whose own is not known when their extension is ended: the kernel's own (nf_conntrack_udp_timeout_stream). */
   readonly udpStreamSeconds: number;
-  /** Least time that a flow gets when its hold is ended, unless it is closing: its newest touch may have been lost. */
+  /** Least time that a flow gets when its extension is ended, unless it is closing: its newest touch may have been lost. */
   readonly rearmedSecondsMin: number;
   /** Whether TCP windows that stand still are excused from the kernel's check, as those of injected flows are. */
   readonly excusesWindows: boolean;
@@ -155,7 +155,7 @@ export const applierDefaults: ApplierOptions = {
   batchMessagesMax: 250,
   batchesInFlightMax: 4,
   queueBytesMax: 80 * 1024 * 1024,
-  holdSeconds: 600,
+  extensionSeconds: 600,
   tcpEstablishedSeconds: 432_000,
   udpStreamSeconds: 120,
   rearmedSecondsMin: 10,
@@ -196,7 +196,7 @@ export interface ReconcilerOptions {
   readonly fullPauseMsPerEntry?: number;
   /** Least pause behind a round that has left work to the next one; it is at least as long as that round. */
   readonly unfinishedIntervalMs: number;
-  /** A node that VRRP made MASTER for so long, without an activation, ends the holds in its kernel (rule K14). */
+  /** A node that VRRP made MASTER for so long, without an activation, ends the extensions in its kernel (rule K14). */
   readonly rearmAfterMasterMs: number;
   /** Flows not replicated yet whose end is remembered from dump to dump (rule K4); a power of two. */
   readonly deadlinesRemembered: number;

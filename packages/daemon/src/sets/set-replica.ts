@@ -37,7 +37,7 @@ export interface SetContext extends IpsetRules {
 
 const describeMs = 1_000;
 /** A set that is removed within this time after a flush was not flushed on purpose. */
-const flushHoldMs = 2_000;
+const flushDeferralMs = 2_000;
 /** The deletes of one flush arrive within this time. */
 const flushMs = 500;
 
@@ -99,7 +99,7 @@ export class SetReplica {
 
   get maySend(): boolean {
     const hasUnsent = this.merge.hasUnsent || this.origin.loadEnd !== undefined;
-    return this.#stage === 'joined' && hasUnsent && !this.#isFlushHeld;
+    return this.#stage === 'joined' && hasUnsent && !this.#isFlushDeferred;
   }
 
   get report(): SetReport {
@@ -155,9 +155,9 @@ export class SetReplica {
     this.#kernel.close();
   }
 
-  /** The check after the hold counts, and not the time alone. */
-  get #isFlushHeld(): boolean {
-    return this.#describeAtMs - describeMs < this.#emptiedAtMs + flushHoldMs;
+  /** The check after the deferral counts, and not the time alone. */
+  get #isFlushDeferred(): boolean {
+    return this.#describeAtMs - describeMs < this.#emptiedAtMs + flushDeferralMs;
   }
 
   /** Only its header shows the steps of a script on an ipset. After an error, the next check waits. */
@@ -173,12 +173,13 @@ export class SetReplica {
 
   #step(events: readonly NftEvent[] | null): void {
     const kernel = this.#kernel;
-    if (!this.#isFlushHeld) this.merge.changes.confirmDeletes(performance.now() - flushMs);
+    if (!this.#isFlushDeferred) this.merge.changes.confirmDeletes(performance.now() - flushMs);
     const isAffected = kernel instanceof NftSet && kernel.isAffectedBy(events);
     const announced = this.#takeEvents(isAffected && events ? kernel.elementEvents(events) : []);
     const isDumped = this.#dump !== null && this.#dump.state !== 'running';
     const hasWrites = this.#stage === 'joined' && this.merge.dirty.size > 0;
-    const hasWaited = this.#isFlushHeld && performance.now() >= this.#emptiedAtMs + flushHoldMs;
+    const hasWaited =
+      this.#isFlushDeferred && performance.now() >= this.#emptiedAtMs + flushDeferralMs;
     // Whatever was read, or is to be written, must belong to the set that was merged.
     if (
       isAffected ||
@@ -238,7 +239,7 @@ export class SetReplica {
   }
 
   #onRemoved(): void {
-    if (this.#isFlushHeld) this.merge.cancelDeletes();
+    if (this.#isFlushDeferred) this.merge.cancelDeletes();
   }
 
   #onCreated(load: LoadWatch): void {

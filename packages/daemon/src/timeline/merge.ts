@@ -9,7 +9,7 @@ export interface MemberEvents {
   readonly events: readonly StoredEvent[];
 }
 
-type Held = StoredEvent & { readonly holder: string };
+type MemberEvent = StoredEvent & { readonly holder: string };
 
 /** Members notice the same problem within this time of each other. */
 export const noticeMs = 3_000;
@@ -17,31 +17,31 @@ export const noticeMs = 3_000;
 /** One list by this node's clock, oldest first, with each fact once. It is a pure function. */
 export function mergeEvents(members: readonly MemberEvents[]): TimelineEvent[] {
   const offsets = new Map(members.map((it) => [it.id, it.clockOffsetMs]));
-  const held = members.flatMap(({ id: holder, events }) =>
-    events.map((event): Held => {
+  const stored = members.flatMap(({ id: holder, events }) =>
+    events.map((event): MemberEvent => {
       // A copy has the time of its origin.
       const offsetMs = offsets.get(event.isCopy ? event.node : holder) ?? 0;
       return { ...event, holder, atMs: Math.round(event.atMs - offsetMs) };
     }),
   );
-  held.sort(byTime);
-  const stops = held.filter(({ kind, details }) => kind === 'stop' && details['clean'] === true);
+  stored.sort(byTime);
+  const stops = stored.filter(({ kind, details }) => kind === 'stop' && details['clean'] === true);
   const problems = joinProblems(
-    held.filter((it) => it.kind === 'problem' && !isOfShutdown(it, stops)),
+    stored.filter((it) => it.kind === 'problem' && !isOfShutdown(it, stops)),
   );
-  const others = withoutCopies(held.filter(({ kind }) => kind !== 'problem'));
+  const others = withoutCopies(stored.filter(({ kind }) => kind !== 'problem'));
   return [...problems, ...others].sort(byTime).map(viewEvent);
 }
 
-function byTime(left: Held, right: Held): number {
+function byTime(left: MemberEvent, right: MemberEvent): number {
   return (
     left.atMs - right.atMs ||
     Number(left.holder > right.holder) - Number(left.holder < right.holder)
   );
 }
 
-function withoutCopies(events: readonly Held[]): Held[] {
-  const byId = new Map<string, Held>();
+function withoutCopies(events: readonly MemberEvent[]): MemberEvent[] {
+  const byId = new Map<string, MemberEvent>();
   for (const event of events) {
     const first = byId.get(event.id);
     if (first === undefined || (first.isCopy && !event.isCopy)) byId.set(event.id, event);
@@ -59,15 +59,18 @@ export function standInId(index: unknown, epoch: unknown): string {
 }
 
 /** A shutdown stops keepalived first. If it is still missing after the next start, that node records it again. */
-function isOfShutdown({ node, atMs, details }: Held, stops: readonly Held[]): boolean {
+function isOfShutdown(
+  { node, atMs, details }: MemberEvent,
+  stops: readonly MemberEvent[],
+): boolean {
   if (details['problem'] !== 'keepalived-stopped') return false;
   return stops.some((it) => it.node === node && Math.abs(it.atMs - atMs) < noticeMs);
 }
 
 /** Each member records the problems that it sees. Those of one topic that overlap in time are one. */
-function joinProblems(events: readonly Held[]): Held[] {
-  const all: Held[][] = [];
-  const newest = new Map<string, Held[]>();
+function joinProblems(events: readonly MemberEvent[]): MemberEvent[] {
+  const all: MemberEvent[][] = [];
+  const newest = new Map<string, MemberEvent[]>();
   for (const event of events) {
     const views = newest.get(event.topic) ?? [];
     const overlaps = views.some((it) => event.atMs <= endMsOf(it) + noticeMs);
@@ -85,7 +88,7 @@ function isResolved({ details }: StoredEvent): boolean {
   return details['resolvedAfterMs'] !== undefined;
 }
 
-function withOutcome(views: readonly Held[]): Held {
+function withOutcome(views: readonly MemberEvent[]): MemberEvent {
   const first = views[0]!;
   // While a member is away, the others cannot see that its problem has ended.
   const own = views.findLast((it) => it.holder === it.node && isResolved(it));
@@ -95,13 +98,13 @@ function withOutcome(views: readonly Held[]): Held {
   return { ...first, details, message: `${first.message} ${outcomeText(last, lastedMs)}` };
 }
 
-function outcomeText(last: Held, lastedMs: number): string {
+function outcomeText(last: MemberEvent, lastedMs: number): string {
   if (last.lastedMs === undefined) return 'Not resolved yet.';
   if (isResolved(last)) return `Resolved after ${durationText(lastedMs)}.`;
   return `Still present when raftwalld ended on ${last.holder}.`;
 }
 
-function viewEvent(event: Held): TimelineEvent {
+function viewEvent(event: MemberEvent): TimelineEvent {
   const { atMs, node, kind, severity, message, sample, details, repeats } = event;
   const view = {
     time: new Date(atMs).toISOString(),

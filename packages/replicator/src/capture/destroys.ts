@@ -19,7 +19,7 @@ export interface DestroysContext extends TableContext {
 }
 
 /** Times `destroyHoldMs`, which is at least three VRRP adverts. If a lost address moves the traffic at all, it has by then. */
-const stayedHolds = 10;
+const stayedDeferrals = 10;
 /** The kernel walks its whole table in a background job. */
 const cleanUpMsMax = 10_000;
 
@@ -28,7 +28,7 @@ export class Destroys {
   /** The deletes of the flows that use them wait. */
   readonly lostAddresses: LostAddresses;
   readonly #context: DestroysContext;
-  readonly #held: WaitingList<FlowFields>;
+  readonly #deferred: WaitingList<FlowFields>;
   readonly #probe = new FlowKeyProbe();
   readonly #row = new FlowRecord();
   #vipLostAtMs = Number.NEGATIVE_INFINITY;
@@ -36,9 +36,9 @@ export class Destroys {
 
   constructor(context: DestroysContext) {
     this.#context = context;
-    const { destroyHoldMs, heldDestroysMax } = context.options.capture;
-    this.lostAddresses = new LostAddresses(stayedHolds * destroyHoldMs, context.clock);
-    this.#held = new WaitingList(destroyHoldMs, heldDestroysMax, context.clock, (flow) =>
+    const { destroyHoldMs, deferredDestroysMax } = context.options.capture;
+    this.lostAddresses = new LostAddresses(stayedDeferrals * destroyHoldMs, context.clock);
+    this.#deferred = new WaitingList(destroyHoldMs, deferredDestroysMax, context.clock, (flow) =>
       this.#onReleased(flow),
     );
   }
@@ -68,7 +68,7 @@ export class Destroys {
 
   clear(): void {
     this.lostAddresses.clear();
-    this.#held.clear();
+    this.#deferred.clear();
   }
 
   /** @param portId of the program that has deleted the flow; 0 for the kernel */
@@ -80,7 +80,7 @@ export class Destroys {
 
   /** The tuple has a new flow, so a deferred delete of the old one is due. */
   onReuse(probe: FlowKeyProbe): void {
-    if (this.#held.size > 0) this.#held.release(probe.text());
+    if (this.#deferred.size > 0) this.#deferred.release(probe.text());
   }
 
   end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
@@ -95,7 +95,7 @@ export class Destroys {
     const { window, onUnnotedLoss } = this.#context;
     // A pending operation may replace the row, and its flags with it.
     if (!this.#mark(probe, SlotFlag.cutShort) || window.pendingKind(probe)) onUnnotedLoss();
-    if (!this.lostAddresses.areUsedBy(flow)) this.#held.add(probe.text(), copyOfFlow(flow));
+    if (!this.lostAddresses.areUsedBy(flow)) this.#deferred.add(probe.text(), copyOfFlow(flow));
   }
 
   /** An operator's delete is replicated, unless the configuration says otherwise. */

@@ -5,7 +5,7 @@ import { Domain } from '../flows/domain.ts';
 import { sameKey } from '../flows/flow-place.ts';
 import { GroupSelectors } from '../flows/group-selectors.ts';
 import { ReplicationRules } from '../flows/replication-rules.ts';
-import { Hold } from '../kernel/entry-timeouts.ts';
+import { EntryTimeouts } from '../kernel/entry-timeouts.ts';
 import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
 import type { ArrivalQueue, Clock, Kernel, ReplyQueue } from '../ports.ts';
 import { WaitingList } from '../waiting-list.ts';
@@ -52,7 +52,7 @@ export class DataContext {
   readonly setup: DataSetup;
   readonly domains: readonly Domain[];
   readonly admission: Admission;
-  readonly hold: Hold;
+  readonly timeouts: EntryTimeouts;
   readonly generations: GenerationClock;
   readonly feed: NodeFeed;
   readonly records: PendingRecords;
@@ -85,7 +85,7 @@ export class DataContext {
     this.newEntries = new NewEntries(setup.cacheSizes.newEntries);
     this.domains = groups.map(() => new Domain(options.domain));
     this.admission = new Admission(options.capture, new ReplicationRules(replication));
-    this.hold = new Hold(options.applier, (flow) => this.admission.isSync(flow));
+    this.timeouts = new EntryTimeouts(options.applier, (flow) => this.admission.isSync(flow));
     this.generations = new GenerationClock(ports.clock, ports.wallClockMs?.());
     this.feed = new NodeFeed(
       ports,
@@ -110,7 +110,7 @@ export class DataContext {
     this.feed.young.releaseAll();
     this.settings = settings;
     this.generations.memberNumber = settings.number;
-    this.hold.timeouts = settings.timeouts;
+    this.timeouts.ofKernel = settings.timeouts;
   }
 
   reconfigure({ domain, capture, replication = replicationDefaults }: ReplicatorOptions): void {
@@ -140,7 +140,7 @@ export class DataContext {
 
   /** For each group, what the planner has to know of this firewall now. */
   planRoles(): readonly Role[] {
-    const { hold, settings, generations, feed, admission } = this;
+    const { timeouts, settings, generations, feed, admission } = this;
     const loss = this.isLosingEvents ? 'losing' : 'lost';
     return settings.groups.map((group, at) => ({
       mode: group.mode,
@@ -149,7 +149,7 @@ export class DataContext {
       wasMaster: group.wasMaster === true,
       hasResumed: group.hasResumed === true,
       tenureMs: this.tenureMs(at),
-      hold,
+      timeouts,
       isSteered: settings.isSteered,
       uptimeMs: generations.uptimeMs,
       events: group.resyncedLosses === feed.losses && !this.isLosingEvents ? 'complete' : loss,

@@ -94,7 +94,7 @@ export class LocalEvents {
       if (context.records.find(this.#key.set(entry))?.entry === 'present') return;
       // Capture counts the flows that a full table refuses.
       if (context.role(group).isTableFull) context.feed.add(DataEvent.found, entry);
-      else this.open(entry, group, DataEvent.found, context.hold.idleMs(entry));
+      else this.open(entry, group, DataEvent.found, context.timeouts.idleMs(entry));
     });
   }
 

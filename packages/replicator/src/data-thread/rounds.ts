@@ -156,9 +156,9 @@ export class Rounds {
   async write(rows: Uint8Array, outageSeconds: number | null = null): Promise<Int32Array> {
     if (this.context.records.unwritten.size > 0) await this.#writer.writeRecords();
     this.peerRecords.answer();
-    this.context.hold.outageSeconds = outageSeconds;
+    this.context.timeouts.outageSeconds = outageSeconds;
     return await this.#writer.writeRows(rows).finally(() => {
-      this.context.hold.outageSeconds = null;
+      this.context.timeouts.outageSeconds = null;
       // A restore reports how many flows it has written.
       if (outageSeconds !== null) this.context.feed.flush();
     });

@@ -35,13 +35,13 @@ export class Tenure {
     this.#context = context;
   }
 
-  get isHeld(): boolean {
+  get isRunning(): boolean {
     return this.record !== null;
   }
 
   /** No other kernel has been authoritative in it. */
   get isUnrivaled(): boolean {
-    return this.isHeld && !this.#hadRival;
+    return this.isRunning && !this.#hadRival;
   }
 
   /** Whether `record` is worth storing. */
@@ -149,7 +149,7 @@ export class Tenure {
 
   /** Whether a flow that the kernel had and now lacks has ended. In a split brain, a stream expires here while it passes the other MASTER. */
   hasEnded({ protocol }: FlowFields): boolean {
-    return protocol === Protocol.tcp ? this.isHeld : this.isUnrivaled;
+    return protocol === Protocol.tcp ? this.isRunning : this.isUnrivaled;
   }
 
   /** Another node has become active since the tenure began. */

@@ -111,7 +111,7 @@ export class DataThreadLink {
       isInSync: this.#groups.every(({ isReady }) => isReady),
       needsLog: standbys.some((id) => peers.includes(id) && !this.#reached.has(id)),
       commitsRarely: knowsAll && reachesAll && !isRouted,
-      timeouts: this.#groups[0]!.applier.hold.timeouts,
+      timeouts: this.#groups[0]!.applier.timeouts.ofKernel,
       groups: this.#groups.map((group) => group.dataSettings),
     };
   }

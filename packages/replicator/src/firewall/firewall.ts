@@ -401,7 +401,7 @@ export class Firewall {
     const added = [...this.#addresses].filter((address) => !before.has(address));
     for (const group of this.groups) {
       const { virtualAddresses, parts } = group;
-      if (parts.tenure.isHeld) parts.tenure.check();
+      if (parts.tenure.isRunning) parts.tenure.check();
       if (lost.some((it) => virtualAddresses.has(it))) parts.capture.destroys.onVip(false);
       if (added.some((it) => virtualAddresses.has(it))) group.onVipAdded();
       const hasLostVip = lost.some((it) => virtualAddresses.has(it) || isSharedVip(it));

@@ -128,7 +128,7 @@ export function makeGroupParts(
   const forwarding: Forwarding = new Forwarding(both);
   const carried = new CarriedFlows(replication?.asymmetric ?? false, {
     ...both,
-    hold: applier.hold,
+    timeouts: applier.timeouts,
     isActive: () => capture.running,
   });
   const ownerChanges = new OwnerChanges(both);

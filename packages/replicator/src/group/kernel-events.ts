@@ -133,7 +133,7 @@ export class KernelEvents {
 
   /**
    * A flow left this kernel while another node's, or nobody's, is the truth. Once this node may be carrying traffic that is
-   * the flow's end (rule K8), unless it may have gone with an address (rule K6); before, it is a hold that ran out or somebody's delete,
+   * the flow's end (rule K8), unless it may have gone with an address (rule K6); before, it is an extension that ran out or somebody's delete,
    * and the kernel follows the table.
    */
   #onDestroyHere(entry: FlowFields, portId: number, value: number): void {

@@ -386,8 +386,8 @@ export class TrafficGroup {
   onBeacon(message: PeerMessage): void {
     this.beacons.receive(message);
     // A deferred claim and a failback that waits depend on the MASTER's beacon.
-    const isHeldBack = this.isReady && this.#state.trackValue === 0;
-    if (this.reach !== null && (this.role.name === 'claiming' || isHeldBack))
+    const isDelayed = this.isReady && this.#state.trackValue === 0;
+    if (this.reach !== null && (this.role.name === 'claiming' || isDelayed))
       this.dispatch({ kind: 'poll' });
   }
 

@@ -8,7 +8,7 @@ import type { RecordWriter } from '../data-thread/messages/record-list.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import type { TableContext } from '../group-context.ts';
-import { Hold } from '../kernel/entry-timeouts.ts';
+import { EntryTimeouts } from '../kernel/entry-timeouts.ts';
 import { countBy } from '../metrics.ts';
 import type { InjectionMode } from '../ports.ts';
 import { ExpectationInjector } from './expectation-injector.ts';
@@ -23,7 +23,7 @@ const findingsPerTurn = 5_000;
 
 /** Sends rows to the data thread's planner in order, and knows how far this kernel has followed the log. It chooses no command. */
 export class Applier {
-  readonly hold: Hold;
+  readonly timeouts: EntryTimeouts;
   readonly expectations: ExpectationInjector;
   readonly writesKernel: boolean;
   /** Deletes. They are sent while this node is a standby, and discarded when it becomes active. */
@@ -54,10 +54,12 @@ export class Applier {
   constructor(context: TableContext) {
     const mode = (): InjectionMode => this.#mode;
     const write = (page: RecordWriter): Promise<Int32Array> =>
-      context.dataThread.write(page, this.hold.outageSeconds);
+      context.dataThread.write(page, this.timeouts.outageSeconds);
     this.#context = context;
     this.writesKernel = context.options.applier.writesKernel;
-    this.hold = new Hold(context.options.applier, (flow) => context.admission.isSync(flow));
+    this.timeouts = new EntryTimeouts(context.options.applier, (flow) =>
+      context.admission.isSync(flow),
+    );
     this.#retries = new RetryQueue(context, this.enqueue.bind(this), () => this.#checkIdle());
     const shared = { ...context, mode, write, retries: this.#retries };
     const queue = (reason: number): RowQueue => new RowQueue(shared, reason);

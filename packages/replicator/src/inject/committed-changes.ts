@@ -22,7 +22,7 @@ export class CommittedChanges {
   }
 
   flowTouched(slot: number): void {
-    // A standby's hold outlasts what the flow has left; only a comparison renews it (rule K14).
+    // A standby's extension outlasts what the flow has left; only a comparison renews it (rule K14).
     const { applier, tenure } = this.#context;
     if (applier.mode === 'active') this.#markOwn(slot, false);
     else if (applier.mode !== 'addOnly') this.#revive(slot);

@@ -26,50 +26,51 @@ export const movedSecondsMin = 2;
 /** An established connection with less left is about to expire: it is idle, and the kernel has seen only a part of it. */
 export const expiringSeconds = 150;
 
-/** Apart from established TCP, whose hold is a minimum and is not added. */
+/** Apart from established TCP, whose extension is a minimum and is not added. */
 const shortLived: ReadonlySet<number> = new Set([Protocol.tcp, Protocol.icmp, Protocol.icmpv6]);
 const longLived: ReadonlySet<number> = new Set([Protocol.sctp, Protocol.dccp]);
 
 /** A standby reports a renewed timeout only with its next resync. */
 export const graceSeconds = 15;
 
-export type HoldOptions = Pick<
+export type TimeoutOptions = Pick<
   ApplierOptions,
-  'holdSeconds' | 'tcpEstablishedSeconds' | 'udpStreamSeconds' | 'rearmedSecondsMin'
+  'extensionSeconds' | 'tcpEstablishedSeconds' | 'udpStreamSeconds' | 'rearmedSecondsMin'
 >;
 
 /**
  * Rule K14: how long a standby, which sees no packets of a flow, keeps it in its kernel, and what is left of that when the
  * node becomes the one that sees them.
  */
-export class Hold {
+export class EntryTimeouts {
   /** Set while stored flows are restored. No active node would report their expiry, so they get no extended timeout. */
   outageSeconds: number | null = null;
   /** The kernel's, which an operator may change. */
-  timeouts: FlowTimeouts;
-  readonly #options: HoldOptions;
+  ofKernel: FlowTimeouts;
+  readonly #options: TimeoutOptions;
   readonly #mayHaveOpened: (flow: FlowFields) => boolean;
 
-  constructor(options: HoldOptions, mayHaveOpened: (flow: FlowFields) => boolean = () => false) {
+  constructor(options: TimeoutOptions, mayHaveOpened: (flow: FlowFields) => boolean = () => false) {
     this.#mayHaveOpened = mayHaveOpened;
     this.#options = options;
-    this.timeouts = options;
+    this.ofKernel = options;
   }
 
   /** Timeout with which a standby injects the flow: at least what it has left, and long enough for a resync to renew it. */
   timeoutSeconds(flow: FlowFields): number {
-    const { tcpEstablishedSeconds } = this.timeouts;
+    const { tcpEstablishedSeconds } = this.ofKernel;
     if (this.outageSeconds !== null) {
       const establishedSeconds = tcpEstablishedSeconds - this.outageSeconds;
       return Math.max(1, isEstablishedTcp(flow) ? establishedSeconds : flow.timeoutSeconds);
     }
-    if (isEstablishedTcp(flow)) return Math.max(tcpEstablishedSeconds, this.#options.holdSeconds);
+    if (isEstablishedTcp(flow))
+      return Math.max(tcpEstablishedSeconds, this.#options.extensionSeconds);
     return leftSeconds(flow) + this.#lengthOf(flow);
   }
 
   /** The entry of a closed record expires by itself, because it may never get a row. The record has the longest timeout of all closing states. */
   closedSeconds({ tcpState, timeoutSeconds }: FlowFields): number {
-    const { tcpCloseSeconds = Infinity, tcpTimeWaitSeconds = Infinity } = this.timeouts;
+    const { tcpCloseSeconds = Infinity, tcpTimeWaitSeconds = Infinity } = this.ofKernel;
     return (
       1 +
       Math.min(timeoutSeconds, tcpState === TcpState.close ? tcpCloseSeconds : tcpTimeWaitSeconds)
@@ -78,17 +79,17 @@ export class Hold {
 
   /** What a stored flow had left. Packets renew an established connection without an entry in the log. */
   storedSeconds(row: FlowFields): number {
-    return isEstablishedTcp(row) ? this.timeouts.tcpEstablishedSeconds : this.ownSeconds(row);
+    return isEstablishedTcp(row) ? this.ofKernel.tcpEstablishedSeconds : this.ownSeconds(row);
   }
 
-  /** At least three of the protocol's own timeouts, so that a timeout that a packet has set never looks like a hold. */
+  /** At least three of the protocol's own timeouts, so that a timeout that a packet has set never looks like an extension. */
   #lengthOf({ protocol }: FlowFields): number {
-    const { udpStreamSeconds, genericSeconds = 0 } = this.timeouts;
+    const { udpStreamSeconds, genericSeconds = 0 } = this.ofKernel;
     const own = protocol === Protocol.udp ? udpStreamSeconds : genericSeconds;
-    return Math.max(this.#options.holdSeconds, shortLived.has(protocol) ? 0 : 3 * own);
+    return Math.max(this.#options.extensionSeconds, shortLived.has(protocol) ? 0 : 3 * own);
   }
 
-  /** A hold that ran down, or was undone by a packet, is due to be restored. */
+  /** An extension that ran down, or was undone by a packet, is due to be restored. */
   isDue(row: FlowFields, entry: FlowFields): boolean {
     if (isClosedTcp(entry)) return outlives(row, entry.timeoutSeconds);
     const wanted = Math.min(this.timeoutSeconds(row), this.#lengthOf(row));
@@ -108,7 +109,7 @@ export class Hold {
       return isRenewedElsewhere(row, entry.timeoutSeconds);
     // In a copy, the acknowledgement has passed another firewall.
     if (hasUnacknowledgedData(entry)) return !checksWindows(entry);
-    const whole = this.timeouts.tcpEstablishedSeconds - movedSecondsMin;
+    const whole = this.ofKernel.tcpEstablishedSeconds - movedSecondsMin;
     return entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
   }
 
@@ -127,7 +128,7 @@ export class Hold {
 
   /** Timeout of a flow on the node that sees its packets: what it has left, with some grace unless it is closing. */
   rearmedSeconds(flow: FlowFields, mayBeEstablished = this.mayBeEstablished(flow)): number {
-    const { tcpEstablishedSeconds, udpStreamSeconds } = this.timeouts;
+    const { tcpEstablishedSeconds, udpStreamSeconds } = this.ofKernel;
     if (isEstablishedTcp(flow)) return tcpEstablishedSeconds;
     if (mayBeEstablished) return Math.min(tcpEstablishedSeconds, quietSecondsMax);
     if (flow.protocol !== Protocol.tcp && !isTimed(flow)) return udpStreamSeconds;
@@ -138,34 +139,35 @@ export class Hold {
     return Math.max(leftSeconds(flow), isClosing ? 1 : this.#options.rearmedSecondsMin);
   }
 
-  /** What a flow has left without its hold, as its row says; without a word of that, what it is given. */
+  /** What a flow has left without its extension, as its row says; without a word of that, what it is given. */
   ownSeconds(row: FlowFields): number {
     return isTimed(row) ? row.timeoutSeconds : this.rearmedSeconds(row);
   }
 
   /**
-   * Whether a kernel still gives the flow a hold: no packet has renewed its timeout since. Holds are renewed at half their
+   * Whether a kernel still gives the flow an extension: no packet has renewed its timeout since. Extensions are renewed at half their
    * length; a timeout of the kernel's own that is as long is hardly shortened, since the row's is about as long.
    */
-  isHeld(row: FlowFields, entry: FlowFields): boolean {
+  hasExtension(row: FlowFields, entry: FlowFields): boolean {
     if (!isTimed(entry) || this.isFixed(entry)) return false;
-    if (isEstablishedTcp(entry)) return this.#isHeldConnection(entry);
+    if (isEstablishedTcp(entry)) return this.#isExtendedConnection(entry);
     if (isEstablishedTcp(row)) return false;
-    // No hold is that long: the entry got it for being worn.
-    if (isHalfOpenTcp(entry) && entry.timeoutSeconds > 2 * this.#options.holdSeconds) return false;
+    // No extension is that long: the entry got it for being worn.
+    if (isHalfOpenTcp(entry) && entry.timeoutSeconds > 2 * this.#options.extensionSeconds)
+      return false;
     return this.isExtended(entry) && entry.timeoutSeconds > this.rearmedSeconds(row);
   }
 
   /** Whether an established connection has more left than the kernel gives it. After a packet, a timeout policy explains that. */
-  #isHeldConnection(entry: FlowFields): boolean {
+  #isExtendedConnection(entry: FlowFields): boolean {
     return (
-      entry.timeoutSeconds > this.timeouts.tcpEstablishedSeconds &&
-      entry.timeoutSeconds <= this.#options.holdSeconds &&
+      entry.timeoutSeconds > this.ofKernel.tcpEstablishedSeconds &&
+      entry.timeoutSeconds <= this.#options.extensionSeconds &&
       !hasTrackedPackets(entry)
     );
   }
 
-  /** Whether an entry other than established TCP has as much left as a hold always has. */
+  /** Whether an entry other than established TCP has as much left as an extension always has. */
   isExtended(entry: FlowFields): boolean {
     return !isEstablishedTcp(entry) && entry.timeoutSeconds > 0.4 * this.#lengthOf(entry);
   }
@@ -179,9 +181,9 @@ export class Hold {
 
   /** The time since the entry's last packet, in whole seconds. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
   idleMs(entry: FlowFields, roundsUp = false): number {
-    const whole = this.#isHeldConnection(entry)
-      ? this.#options.holdSeconds
-      : this.timeouts.tcpEstablishedSeconds;
+    const whole = this.#isExtendedConnection(entry)
+      ? this.#options.extensionSeconds
+      : this.ofKernel.tcpEstablishedSeconds;
     const isKnown = isOpenTcp(entry) && 2 * entry.timeoutSeconds > whole;
     return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - Number(!roundsUp)) : 0;
   }
@@ -199,8 +201,8 @@ export class Hold {
       : this.isExtended(entry);
   }
 
-  /** Whether the entry of an expired flow has more left than its hold, as after a packet of a protocol with a timeout of hours. */
-  outlastsHold(entry: FlowFields): boolean {
+  /** Whether the entry of an expired flow has more left than its extension, as after a packet of a protocol with a timeout of hours. */
+  outlastsExtension(entry: FlowFields): boolean {
     return longLived.has(entry.protocol) && entry.timeoutSeconds > 2 * this.#lengthOf(entry);
   }
 

@@ -220,8 +220,8 @@ export class LinkWatch {
     return 'no neighbor replies';
   }
 
-  #some(holds: (set: NeighborSet) => boolean): boolean {
-    for (const set of this.#sets.values()) if (holds(set)) return true;
+  #some(isTrue: (set: NeighborSet) => boolean): boolean {
+    for (const set of this.#sets.values()) if (isTrue(set)) return true;
     return false;
   }
 

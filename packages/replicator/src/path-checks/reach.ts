@@ -361,8 +361,8 @@ export class Reach {
       !isPending && failures.length === 0 && this.#dependencies.activity.state !== 'STOP';
     this.#peers.publish({ summary: this.#summary, wantsPaths, isSound }, nowMs);
     if (wantsPaths) this.#alarm.set(nowMs + retryMs);
-    const isHoldingUp = isPending || versusActive === 'unknown';
-    if (isHoldingUp && this.#neighbors.probedAtMs === nowMs) this.#alarm.set(nowMs + replyMs);
+    const isBlocking = isPending || versusActive === 'unknown';
+    if (isBlocking && this.#neighbors.probedAtMs === nowMs) this.#alarm.set(nowMs + replyMs);
   }
 
   #summaryOf(findings: readonly Compared[], layout: Layout, nowMs: number): Summary {

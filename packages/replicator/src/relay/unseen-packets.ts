@@ -33,7 +33,7 @@ export class UnseenPackets {
   /** A dump shows an entry that has a row. Sets `entry`'s timeout if it renews it. */
   inspect(slot: number, row: FlowFields, entry: FlowFields): void {
     const { table, capture, applier } = this.#context;
-    const seconds = applier.hold.rearmedSeconds(row);
+    const seconds = applier.timeouts.rearmedSeconds(row);
     if (isOpenTcp(entry)) {
       if (!this.#isCutShort(slot, row, entry, seconds)) return;
       table.setLocalFlags(slot, table.localFlags(slot) | SlotFlag.keptIdle);

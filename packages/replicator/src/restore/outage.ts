@@ -1,7 +1,7 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import { stageOf } from '../flows/flow-progress.ts';
-import type { Hold } from '../kernel/entry-timeouts.ts';
+import type { EntryTimeouts } from '../kernel/entry-timeouts.ts';
 import type { LocalDisk, RestoreRecord } from '../ports.ts';
 import type { RestoreStatus } from '../views/status.ts';
 
@@ -17,9 +17,13 @@ export function outageSecondsOf({ stamp, wallMs }: LocalDisk, source: Source = '
 }
 
 /** The time that a stored flow has left after the outage; 0 if it has closed or expired. A half-closed connection still carries data. */
-export function secondsAfter(outageSeconds: number, flow: FlowFields, hold: Hold): number {
+export function secondsAfter(
+  outageSeconds: number,
+  flow: FlowFields,
+  timeouts: EntryTimeouts,
+): number {
   if (stageOf(flow) >= TcpState.lastAck) return 0;
-  return Math.max(0, hold.storedSeconds(flow) - outageSeconds);
+  return Math.max(0, timeouts.storedSeconds(flow) - outageSeconds);
 }
 
 /** Why the source's flows must stay out of the kernel; null if they may go in. */

@@ -94,7 +94,7 @@ export class RestoredRows implements RestoreRecord {
   async #write(isDue: (slot: number) => boolean): Promise<void> {
     const { table, appliers, counters } = this.#dependencies;
     const createsBefore = counters.kernelCreates;
-    for (const { hold } of appliers) hold.outageSeconds = this.outageSeconds;
+    for (const { timeouts } of appliers) timeouts.outageSeconds = this.outageSeconds;
     try {
       // The kernel refuses a related flow before its master.
       for (const master of [0, FlowAttribute.master]) {
@@ -110,7 +110,7 @@ export class RestoredRows implements RestoreRecord {
         }
       }
     } finally {
-      for (const { hold } of appliers) hold.outageSeconds = null;
+      for (const { timeouts } of appliers) timeouts.outageSeconds = null;
       this.written += counters.kernelCreates - createsBefore;
     }
   }
@@ -123,7 +123,7 @@ export class RestoredRows implements RestoreRecord {
     table.read(slot, row);
     const applier = applierOf(row);
     if (applier === undefined) return;
-    const leftSeconds = secondsAfter(this.outageSeconds, row, applier.hold);
+    const leftSeconds = secondsAfter(this.outageSeconds, row, applier.timeouts);
     if (leftSeconds === 0) {
       this.ended += 1;
       return;

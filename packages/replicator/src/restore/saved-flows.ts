@@ -215,10 +215,10 @@ export class SavedFlows {
     const isTransient = entry.status & (ConntrackStatus.dying | ConntrackStatus.natClash);
     if (isTransient || !parts?.domain.contains(entry)) return;
     if (!parts.admission.isAdmitted(entry) && table.find(entry) < 0) return;
-    const { hold } = parts.applier;
+    const { timeouts } = parts.applier;
     // A former standby's entries have extended timeouts for the first seconds.
-    if (entry.protocol === Protocol.udp && hold.isExtended(entry) && table.find(entry) >= 0)
-      entry.timeoutSeconds = hold.timeouts.udpStreamSeconds;
+    if (entry.protocol === Protocol.udp && timeouts.isExtended(entry) && table.find(entry) >= 0)
+      entry.timeoutSeconds = timeouts.ofKernel.udpStreamSeconds;
     writer.create(entry);
   }
 }

@@ -23,7 +23,7 @@ export async function writeSavedFlows(
     flows.read(slot, flow);
     const parts = groups[selectors.indexOf(flow)]?.parts;
     if (!parts?.domain.contains(flow) || parts.revoked.has(flow)) return;
-    flow.timeoutSeconds = secondsAfter(outageSeconds, flow, parts.applier.hold);
+    flow.timeoutSeconds = secondsAfter(outageSeconds, flow, parts.applier.timeouts);
     if (flow.timeoutSeconds > 0) page.add(flow, Reason.missing);
     else counts.ended += 1;
   };

@@ -21,14 +21,14 @@ import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
  * The extended timeouts that are still to be reset in a former standby's kernel: `all`, or the `rest` after a complete resync, since a flow
  * may have begun to close while its timeout was set.
  */
-export type Holds = 'all' | 'rest' | 'none';
+export type Extensions = 'all' | 'rest' | 'none';
 
 interface ActiveScanContext extends ScanContext {
   /** null unless standbys forward too. */
   readonly unseen: UnseenPackets | null;
   readonly deadlines: DeadlineMemory;
   readonly closedDeadlines: DeadlineMemory;
-  readonly holds: Holds;
+  readonly extensions: Extensions;
 }
 
 const foundMax = 4_096;
@@ -67,22 +67,22 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   }
 
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
-    const { capture, applier, unseen, holds } = this.context;
-    const [{ hold }, { row }] = [applier, this];
-    const isWorn = holds === 'all' && hold.isWorn(row, entry);
+    const { capture, applier, unseen, extensions } = this.context;
+    const [{ timeouts }, { row }] = [applier, this];
+    const isWorn = extensions === 'all' && timeouts.isWorn(row, entry);
     if (isWorn && isOutdated && isEstablishedTcp(entry)) applier.note('movedHere', slot);
     if (isOutdated) return;
-    const isHeld = holds !== 'none' && hold.isHeld(row, entry);
-    if (isHeld || isWorn) {
+    const hasExtension = extensions !== 'none' && timeouts.hasExtension(row, entry);
+    if (hasExtension || isWorn) {
       applier.note('movedHere', slot);
       // An extended timeout shows nothing about the flow's packets, so it must not reach the log.
-      entry.timeoutSeconds = isHeld ? hold.ownSeconds(row) : hold.rearmedSeconds(row);
+      entry.timeoutSeconds = hasExtension ? timeouts.ownSeconds(row) : timeouts.rearmedSeconds(row);
     } else unseen?.inspect(slot, row, entry);
     if (capture.window.pendingKind(this.key)) return;
     const attributes = entryDifference('kernel', row, entry);
     if (attributes !== 0) {
       if (capture.report(entry, attributes !== FlowAttribute.reply)) this.counts.updated += 1;
-    } else if (hold.hasMoved(row, entry)) capture.touch(entry);
+    } else if (timeouts.hasMoved(row, entry)) capture.touch(entry);
   }
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
@@ -152,7 +152,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   /** A flow that is closed, or that nobody answers, is admitted if a later packet has moved its deadline since an earlier dump. */
   #isAdmitted(entry: FlowFields): boolean {
     const { deadlines, closedDeadlines, clock, admission } = this.context;
-    const expires = isClosedTcp(entry) && !this.context.applier.hold.isExtended(entry);
+    const expires = isClosedTcp(entry) && !this.context.applier.timeouts.isExtended(entry);
     if (expires && !closedDeadlines.hasMoved(this.key, clock.nowMs(), entry.timeoutSeconds))
       return false;
     if (admission.isAdmitted(entry)) return true;

@@ -15,24 +15,24 @@ const foundMax = 4_000;
 
 /**
  * A scan that repairs neither side. It lists the differences for `verify`, and notes the rows that the kernel lacks for a promotion.
- * `endsHolds` is for a MASTER that cannot become active: its entries need their real timeouts all the same.
+ * `endsExtensions` is for a MASTER that cannot become active: its entries need their real timeouts all the same.
  */
-export class Inspection extends Scan<ScanContext & { readonly endsHolds: boolean }> {
+export class Inspection extends Scan<ScanContext & { readonly endsExtensions: boolean }> {
   readonly found = new DifferenceList(foundMax);
 
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
-    const { table, applier, endsHolds } = this.context;
-    const [{ hold }, { row }] = [applier, this];
+    const { table, applier, endsExtensions } = this.context;
+    const [{ timeouts }, { row }] = [applier, this];
     // A stray entry's own event must not hide it. But a recent SYN may begin the tuple's next connection.
     const isOther = isOutdated
       ? isStray(entry, row) && stageOf(entry) !== TcpState.synSent
-      : hold.isEarlierUse(entry, row) || !sameReply(entry, row);
+      : timeouts.isEarlierUse(entry, row) || !sameReply(entry, row);
     // In a tenure, an entry that has followed the row's is the later one.
     if (isOther && !this.#hasLeft(this.flagsBefore)) changeFlags(table, slot, 0, SlotFlag.inKernel);
     // In a split brain, some of the packets pass the other MASTER.
-    if (endsHolds && checksWindows(entry)) applier.note('movedAway', slot);
+    if (endsExtensions && checksWindows(entry)) applier.note('movedAway', slot);
     if (isOutdated) return;
-    if (endsHolds && (hold.isHeld(row, entry) || hold.isWorn(row, entry)))
+    if (endsExtensions && (timeouts.hasExtension(row, entry) || timeouts.isWorn(row, entry)))
       applier.note('movedHere', slot);
     const attributes = entryDifference('none', row, entry);
     if (attributes === 0) return;

@@ -59,7 +59,7 @@ export class Promotion {
    */
   async fill(): Promise<void> {
     const { applier, tenure, logger, appliedIndex, replayedUntil, isMaster } = this.#context;
-    const isFilled = !applier.isBehind && (tenure.isHeld || !isMaster());
+    const isFilled = !applier.isBehind && (tenure.isRunning || !isMaster());
     const isDue = applier.mode === 'addOnly' && !isFilled && !this.#isFilling;
     if (!isDue || appliedIndex() < replayedUntil()) return;
     const isSameMode = applier.watchMode();
@@ -82,7 +82,7 @@ export class Promotion {
       // A split brain is over, and the resync has settled its differences. So a tenure without a rival begins.
       if (tenure.isOwnEpoch && !tenure.isUnrivaled && isMaster()) tenure.end();
       // Or one of several VIPs has gone, and the traffic has stayed.
-      if (!tenure.isHeld && isMaster()) tenure.prepare(true)();
+      if (!tenure.isRunning && isMaster()) tenure.prepare(true)();
       // The kernel's own batches are covered anyway, so the index needs no write for each.
       if (!tenure.covers(tenure.record?.sinceIndex ?? 0)) this.#advance(applier.kernelIndex);
     }

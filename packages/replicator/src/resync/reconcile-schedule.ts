@@ -48,7 +48,7 @@ export class ReconcileSchedule {
   /** Starts a round in the background if its time has come. */
   check(isMaster: boolean): void {
     const { reconciler, room, clock } = this.#context;
-    this.#endHolds(isMaster);
+    this.#endExtensions(isMaster);
     if (reconciler.progress !== null) return;
     const sinceMs = clock.nowMs() - Math.max(this.#lastMs, reconciler.endedAtMs);
     if (this.#isBackgroundDue(sinceMs))
@@ -66,7 +66,7 @@ export class ReconcileSchedule {
   }
 
   /** A kernel that sees the packets needs no extended timeouts, whichever node owns the epoch. */
-  #endHolds(isMaster: boolean): void {
+  #endExtensions(isMaster: boolean): void {
     const { applier, clock, reconciler, logger, options } = this.#context;
     if (!isMaster || applier.mode !== 'addOnly') {
       this.#forwardingSinceMs = null;
@@ -75,7 +75,7 @@ export class ReconcileSchedule {
     this.#forwardingSinceMs ??= clock.nowMs();
     if (clock.nowMs() - this.#forwardingSinceMs < options.reconciler.rearmAfterMasterMs) return;
     this.#forwardingSinceMs = Number.POSITIVE_INFINITY;
-    reconciler.run('master without an activation', 'endHolds').catch((error) => {
+    reconciler.run('master without an activation', 'endExtensions').catch((error) => {
       logger.error({ err: error }, 'Could not reset the extended timeouts; trying again');
       this.#forwardingSinceMs &&= clock.nowMs();
     });
@@ -94,7 +94,7 @@ export class ReconcileSchedule {
     const reportMs = Math.max(
       unfinishedIntervalMs,
       last?.durationMs ?? 0,
-      (1_000 * applier.hold.timeouts.udpStreamSeconds) / reportsPerTimeout,
+      (1_000 * applier.timeouts.ofKernel.udpStreamSeconds) / reportsPerTimeout,
     );
     if (applier.mode !== 'active')
       return sinceMs >= intervalMs || ((!isPaused || sinceMs >= reportMs) && isForwarding());

@@ -7,7 +7,7 @@ import type { Forwarders } from '../relay/forwarders.ts';
 import { UnseenPackets } from '../relay/unseen-packets.ts';
 import { readEvents, type Turns } from '../tasks.ts';
 import { TimeSlice } from '../time-slice.ts';
-import { ActiveScan, type Holds } from './active-scan.ts';
+import { ActiveScan, type Extensions } from './active-scan.ts';
 import { DeadlineMemory } from './deadline-memory.ts';
 import type { DifferenceList } from './difference-list.ts';
 import type { ExpectationComparison } from './expectation-comparison.ts';
@@ -37,7 +37,7 @@ interface Context extends CaptureParts {
 }
 
 /** `repair` and `partial` are resyncs. The others are an `Inspection`. */
-export type Purpose = 'repair' | 'partial' | 'inspect' | 'endHolds';
+export type Purpose = 'repair' | 'partial' | 'inspect' | 'endExtensions';
 
 /** Flows that may change while a round runs before it is called off: the next one is due soon. */
 const touchedMax = 1_000_000;
@@ -68,7 +68,7 @@ export class Reconciler {
   /** Rounds that wait for the one that runs, at most one of each purpose. */
   readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
   /** Those that no round has ended. */
-  #holds: Holds = 'all';
+  #extensions: Extensions = 'all';
   /** `Applier.enqueued` at the start of the last round. */
   #enqueued = 0;
   #hasEvents = false;
@@ -88,7 +88,8 @@ export class Reconciler {
     const { applier, forwarders, isForwarding, hasGap } = this.#context;
     if (this.pace.isDue || this.last?.isUnfinished || this.losses !== this.resyncedLosses)
       return true;
-    if (applier.mode === 'active') return this.#holds !== 'none' || forwarders.isShared || hasGap();
+    if (applier.mode === 'active')
+      return this.#extensions !== 'none' || forwarders.isShared || hasGap();
     return applier.isBehind || applier.ends.hasLeftovers || isForwarding();
   }
 
@@ -145,8 +146,8 @@ export class Reconciler {
   async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
     const { clock, kernel, applier, room, dataThread, observe, publish, dispatch } = this.#context;
     const [startMs, losses, refused] = [clock.nowMs(), this.losses, room.refused];
-    applier.hold.timeouts = kernel.timeouts();
-    if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#holds = 'all';
+    applier.timeouts.ofKernel = kernel.timeouts();
+    if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#extensions = 'all';
     this.#enqueued = applier.enqueued;
     const isSameMode = applier.watchMode();
     const isOver = (): boolean => this.#touched.isFull || (truth !== 'none' && !isSameMode());
@@ -200,7 +201,7 @@ export class Reconciler {
     const { applier, publish } = this.#context;
     if (this.flags === 'scanning') this.flags = 'current';
     if (truth === 'table') applier.confirmInSync();
-    else this.#holds = this.#holds === 'all' ? 'rest' : 'none';
+    else this.#extensions = this.#extensions === 'all' ? 'rest' : 'none';
     this.pace.plan(scan, truth);
     if (truth === 'table' && applier.ends.hasLeftovers) return;
     this.resyncedLosses = losses;
@@ -220,7 +221,8 @@ export class Reconciler {
       isShared,
       isPartial: purpose === 'partial',
     };
-    if (truth === 'none') return new Inspection({ ...shared, endsHolds: purpose === 'endHolds' });
+    if (truth === 'none')
+      return new Inspection({ ...shared, endsExtensions: purpose === 'endExtensions' });
     if (truth === 'kernel') {
       const unseen = isShared ? new UnseenPackets(shared, forwarders) : null;
       return new ActiveScan({
@@ -228,7 +230,7 @@ export class Reconciler {
         unseen,
         deadlines: this.#deadlines,
         closedDeadlines: this.#closedDeadlines,
-        holds: this.#holds,
+        extensions: this.#extensions,
       });
     }
     const role: Role = {
@@ -236,7 +238,7 @@ export class Reconciler {
       epoch: 0,
       forwards: isShared,
       wasMaster: this.wasMaster,
-      hold: applier.hold,
+      timeouts: applier.timeouts,
       isSteered: false,
       uptimeMs: Infinity,
       events: this.losses === this.resyncedLosses ? 'complete' : 'lost',

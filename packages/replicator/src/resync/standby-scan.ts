@@ -66,7 +66,7 @@ export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
     const { applier, role, mayClean } = this.context;
     // An unreplied or closed entry is left to expire.
-    if (!isReplied(entry) || (isClosedTcp(entry) && !applier.hold.isExtended(entry)))
+    if (!isReplied(entry) || (isClosedTcp(entry) && !applier.timeouts.isExtended(entry)))
       return isOutdated;
     const { action, reports } = this.#plan(Reason.extra, entry, entry);
     this.digest = null;

@@ -122,8 +122,8 @@ function isFailingBack(turn: Turn): boolean {
   const { readiness } = turn.state;
   if (readiness.name !== 'ready' || turn.facts.vrrp.mastering || !outranksLastActive(turn))
     return false;
-  if (turn.state.trackValue === 0 && turn.state.heldBackAtMs >= readiness.sinceMs) return false;
-  const offeredSinceMs = Math.max(readiness.sinceMs, turn.state.heldBackAtMs);
+  if (turn.state.trackValue === 0 && turn.state.delayedAtMs >= readiness.sinceMs) return false;
+  const offeredSinceMs = Math.max(readiness.sinceMs, turn.state.delayedAtMs);
   return turn.facts.nowMs - offeredSinceMs < scriptMs + takeoverMsOf(turn);
 }
 

@@ -14,8 +14,8 @@ export class Deadlines {
   }
 
   /** Since when a condition has held without a break; `never` while it does not hold. */
-  since(holds: boolean, sinceMs: number): number {
-    return holds ? Math.min(sinceMs, this.nowMs) : never;
+  since(isTrue: boolean, sinceMs: number): number {
+    return isTrue ? Math.min(sinceMs, this.nowMs) : never;
   }
 }
 

@@ -5,7 +5,7 @@ import type { Turn } from './state.ts';
  * Whether a standby with a higher priority leaves the VIPs with a MASTER that wants to keep them. It waits for the site's `preempt_delay`,
  * and until its paths have been steady. keepalived cannot do that, because it would delay the planned moves too.
  */
-export function holdsFailback({ state, facts, time }: Turn): boolean {
+export function delaysFailback({ state, facts, time }: Turn): boolean {
   const { priority, mastering, failbackDelayMs = 0 } = facts.vrrp;
   // The last beacon counts however old it is. If the MASTER has died, VRRP replaces it with any priority.
   const [master] = [...facts.peers.values()]
@@ -24,6 +24,6 @@ export function holdsFailback({ state, facts, time }: Turn): boolean {
   const delayEndMs = failbackDelayMs > 0 ? state.outranksSinceMs + failbackDelayMs : 0;
   const hasWaited = time.hasPassed(Math.max(delayEndMs, state.paths.calmAtMs));
   if (hasWaited && !facts.reach?.isPending) return false;
-  state.heldBackAtMs = facts.nowMs;
+  state.delayedAtMs = facts.nowMs;
   return true;
 }

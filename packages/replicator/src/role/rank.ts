@@ -8,7 +8,7 @@ import {
   outranksLastActive,
   takeoverMsOf,
 } from './contact.ts';
-import { holdsFailback } from './failback.ts';
+import { delaysFailback } from './failback.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import { activeOf, isCapturing, type Turn } from './state.ts';
 
@@ -48,11 +48,11 @@ export function rankOf(turn: Turn, policy: ModePolicy): Rank {
   const offered = isOut || !state.isEligible ? 0 : policy.trackValue(turn);
   if (!policy.electsWithoutQuorum) return { value: offered, ageMs: TrackAge.fresh };
   state.masterSinceMs = time.since(facts.vrrp.mastering, state.masterSinceMs);
-  const isHeldBack = holdsFailback(turn);
+  const isDelayed = delaysFailback(turn);
   if (hasFailedCheck(turn)) return { value: 0, ageMs: TrackAge.old };
   return facts.vrrp.mastering
     ? masterRank(turn, offered)
-    : standbyRank(turn, isHeldBack ? 0 : offered);
+    : standbyRank(turn, isDelayed ? 0 : offered);
 }
 
 function masterRank(turn: Turn, offered: TrackValue): Rank {

@@ -40,9 +40,9 @@ export function stepReadiness(turn: Turn, policy: ModePolicy, mayAdvance: boolea
   // Flows that have expired take the place of those that are missing, so a full kernel has to be cleaned as well. So has a last resort with a dead path.
   const { readiness } = state;
   const isCaughtUp = readiness.name === 'catching-up' && facts.kernelIndex >= readiness.index;
-  const isHeldUp = facts.shortage !== null || pathFaultOf(state, facts) !== null;
+  const isBlocked = facts.shortage !== null || pathFaultOf(state, facts) !== null;
   const isInSync =
-    readiness.name === 'ready' || (isCaughtUp && isHeldUp && facts.missingHooks === null);
+    readiness.name === 'ready' || (isCaughtUp && isBlocked && facts.missingHooks === null);
   state.inSyncSinceMs = time.since(isInSync, state.inSyncSinceMs);
 }
 

@@ -168,8 +168,8 @@ export interface RoleState {
   paths: PathMemory;
   /** As BACKUP it has a higher priority than the MASTER. */
   outranksSinceMs: number;
-  /** When it last held its failback back. */
-  heldBackAtMs: number;
+  /** When it last delayed its failback. */
+  delayedAtMs: number;
 
   /** The outputs, as last sent in an effect. */
   injection: InjectionMode;

@@ -62,7 +62,7 @@ export const initialState: Readonly<RoleState> = {
   checkedPriority: 0,
   paths: noPathMemory,
   outranksSinceMs: never,
-  heldBackAtMs: Number.NEGATIVE_INFINITY,
+  delayedAtMs: Number.NEGATIVE_INFINITY,
   injection: 'blocked',
   trackValue: 0,
   trackAgeMs: TrackAge.old,

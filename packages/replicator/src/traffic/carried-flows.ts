@@ -4,7 +4,7 @@ import { flowText } from '../flows/flow-text.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import { isHalfOpenTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
-import type { Hold } from '../kernel/entry-timeouts.ts';
+import type { EntryTimeouts } from '../kernel/entry-timeouts.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import { KernelEventKind } from '../ports.ts';
 import type { DumpObserver } from '../resync/scan.ts';
@@ -20,7 +20,7 @@ export interface OneWayFlow {
 }
 
 export interface CarriedFlowsDependencies extends Pick<NodeContext, 'clock'> {
-  readonly hold: Hold;
+  readonly timeouts: EntryTimeouts;
   readonly isActive: () => boolean;
   /** Whether this is a standby, and packets pass it. */
   readonly isForwarding: () => boolean;
@@ -122,12 +122,12 @@ export class CarriedFlows {
 
   /** Whether a recent packet has set the entry's timeout. */
   #isRenewed(entry: FlowFields, isTracked: boolean): boolean {
-    const { hold, isForwarding } = this.#dependencies;
+    const { timeouts, isForwarding } = this.#dependencies;
     if (isOffloaded(entry)) return true;
     // A packet replaces a standby's extended timeout by the protocol's own.
-    if (entry.protocol !== Protocol.tcp) return isForwarding() && !hold.isExtended(entry);
+    if (entry.protocol !== Protocol.tcp) return isForwarding() && !timeouts.isExtended(entry);
     if (!isOpenTcp(entry)) return false;
-    const wholeSeconds = hold.rearmedSeconds(entry);
+    const wholeSeconds = timeouts.rearmedSeconds(entry);
     // Injection gives an entry the whole timeout too, but never the short one. The kernel applies that only if it is shorter.
     if (shortSeconds < wholeSeconds && isRenewedTo(entry, shortSeconds)) return true;
     return isTracked && isRenewedTo(entry, wholeSeconds);

@@ -66,7 +66,7 @@ describe('K14 holds of offloaded flows', () => {
     expect(hold.timeoutSeconds(offloaded(6))).toBe(applierDefaults.tcpEstablishedSeconds);
     expect(hold.rearmedSeconds(offloaded(6))).toBe(applierDefaults.tcpEstablishedSeconds);
     const closing = flowOf({ state: 7, status: established | OFFLOAD, timeoutSeconds: 5 });
-    expect(hold.timeoutSeconds(closing)).toBe(applierDefaults.holdSeconds);
+    expect(hold.timeoutSeconds(closing)).toBe(applierDefaults.extensionSeconds);
     expect(hold.rearmedSeconds(closing)).toBe(1);
   });
 
@@ -76,7 +76,7 @@ describe('K14 holds of offloaded flows', () => {
       flowOf({ protocol: 17, status: established | OFFLOAD, timeoutSeconds }),
     );
     for (const flow of [offloaded(17), ...rows]) {
-      expect(hold.timeoutSeconds(flow)).toBe(applierDefaults.holdSeconds);
+      expect(hold.timeoutSeconds(flow)).toBe(applierDefaults.extensionSeconds);
       expect(hold.rearmedSeconds(flow)).toBe(applierDefaults.udpStreamSeconds);
     }
   });

@@ -37,13 +37,14 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
   if (entry === null) return stays;
   if (!role.isReplicated(entry)) return sameReply(entry, wanted.flow) ? goes : stays;
   // A delete could hit the tuple's next SYN, so a closed entry expires by itself.
-  if (role.forwards && isClosedTcp(entry) && !role.hold.isExtended(entry)) return stays;
+  if (role.forwards && isClosedTcp(entry) && !role.timeouts.isExtended(entry)) return stays;
   if (reason === Reason.extra && !role.isAdmitted(entry)) return role.forwards ? stays : goes;
   // It may be the copy that a held reply has made. The end of the handshake causes an event.
-  if (reason === Reason.expired && isHalfOpenTcp(entry) && role.hold.isRenewed(entry)) return stays;
+  if (reason === Reason.expired && isHalfOpenTcp(entry) && role.timeouts.isRenewed(entry))
+    return stays;
   // This may be a newer connection than the row's. It stays until the log's next delete, or until a resync reports it.
   if (reason !== Reason.extra && isUnseenConnection(wanted, entry, role))
-    return role.hold.idleMs(entry, !role.forwards) > wanted.ageMs ? goes : waits;
+    return role.timeouts.idleMs(entry, !role.forwards) > wanted.ageMs ? goes : waits;
   return livesOn(wanted, entry, role) ? { ...report, result: WriteResult.obsolete } : goes;
 }
 
@@ -56,9 +57,9 @@ function planOnMaster({ flow, isNew }: Wanted, found: Found | null): Decision {
 }
 
 function livesOn({ reason, flow }: Wanted, entry: FlowFields, role: Role): boolean {
-  const { hold } = role;
+  const { timeouts } = role;
   // A member that returns after a long time has entries of connections that have closed elsewhere.
-  if (!role.forwards && hold.idleMs(entry) > role.uptimeMs + absentMsMax) return false;
+  if (!role.forwards && timeouts.idleMs(entry) > role.uptimeMs + absentMsMax) return false;
   if (reason === Reason.extra) {
     if (isOpenTcp(entry)) return hasSeenPackets(entry);
     const isMissed = role.wasMaster || (role.forwards && role.events !== 'complete');
@@ -67,7 +68,7 @@ function livesOn({ reason, flow }: Wanted, entry: FlowFields, role: Role): boole
   }
   if (reason === Reason.closed || stageOf(entry) < stageOf(flow)) return false;
   if (isOpenTcp(entry)) return hasSeenPackets(entry);
-  return hold.isRenewed(entry) || hold.outlastsHold(entry);
+  return timeouts.isRenewed(entry) || timeouts.outlastsExtension(entry);
 }
 
 /** The timeout of established TCP does not show that, because a copy has the same one. */

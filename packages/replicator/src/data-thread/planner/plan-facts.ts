@@ -1,5 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { Hold } from '../../kernel/entry-timeouts.ts';
+import type { EntryTimeouts } from '../../kernel/entry-timeouts.ts';
 import type { GroupSettings } from '../messages/channel.ts';
 import type { Pending } from '../records/pending-records.ts';
 
@@ -71,7 +71,7 @@ export interface Role extends Omit<GroupSettings, 'active' | 'isMaster' | 'isTab
   /** For how long this daemon has had the present tenure. */
   readonly tenureMs?: number;
   readonly uptimeMs: number;
-  readonly hold: Hold;
+  readonly timeouts: EntryTimeouts;
   /** Whether the flow passes the replication filter, and whether it has come far enough to be replicated. */
   isReplicated(flow: FlowFields): boolean;
   isAdmitted(flow: FlowFields): boolean;

@@ -14,7 +14,7 @@ export function planMove(
   found: Found | null,
   role: Role,
 ): Decision {
-  const { hold, mode } = role;
+  const { timeouts, mode } = role;
   if (reason === Reason.movedAway && flow.protocol !== Protocol.tcp) return nothing;
   // After lost events, only its window check shows that an entry is of the tuple's next connection. So that has to stay.
   if (reason === Reason.movedAway && (role.events === 'complete' || !role.forwards)) return liberal;
@@ -22,11 +22,11 @@ export function planMove(
   const entry = found.same;
   if (entry === null || !sameReply(entry, flow) || record?.isLogged === false) return nothing;
   if (reason === Reason.movedAway) return isClosingTcp(flow) ? nothing : liberal;
-  if (mode === 'standby' || hold.isFixed(entry)) return nothing;
+  if (mode === 'standby' || timeouts.isFixed(entry)) return nothing;
   if (reason === Reason.expiring) return take('renew', entry.timeoutSeconds + graceSeconds);
   // Packets may have ended the handshake, or begun the close, since the row was read.
-  const isAhead = isEstablishedTcp(entry) || (isClosingTcp(entry) && !hold.isExtended(entry));
+  const isAhead = isEstablishedTcp(entry) || (isClosingTcp(entry) && !timeouts.isExtended(entry));
   // A kernel that has missed the acknowledgement would keep shortening the timeout. Setting `be_liberal` clears its note of that.
   const setsLiberal = hasUnacknowledgedData(entry) && !checksWindows(entry);
-  return { ...take('renew', hold.rearmedSeconds(isAhead ? entry : flow)), setsLiberal };
+  return { ...take('renew', timeouts.rearmedSeconds(isAhead ? entry : flow)), setsLiberal };
 }

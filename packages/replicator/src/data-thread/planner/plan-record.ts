@@ -62,15 +62,16 @@ function create(wanted: Wanted, role: Role): Decision {
 }
 
 /** The timeout of the record's entry. */
-export function secondsOf(wanted: Wanted, { mode, hold }: Role): number {
+export function secondsOf(wanted: Wanted, { mode, timeouts }: Role): number {
   const [flow, { source, isLocal }] = [wanted.flow, wanted.record!];
   const isUsed = mode === 'active' || mode === 'addOnly';
-  if (isClosedTcp(flow)) return hold.closedSeconds(flow);
-  if (!isUsed) return hold.timeoutSeconds(flow);
+  if (isClosedTcp(flow)) return timeouts.closedSeconds(flow);
+  if (!isUsed) return timeouts.timeoutSeconds(flow);
   // The firewall that saw the end of an older handshake may have died.
-  const isOrphan = hold.mayBeEstablished(flow) || (isHalfOpenTcp(flow) && wanted.ageMs > repeatMs);
+  const isOrphan =
+    timeouts.mayBeEstablished(flow) || (isHalfOpenTcp(flow) && wanted.ageMs > repeatMs);
   if (isOpenTcp(flow) || isOrphan || source === 'active')
-    return hold.rearmedSeconds(flow, isHalfOpenTcp(flow));
+    return timeouts.rearmedSeconds(flow, isHalfOpenTcp(flow));
   return flow.timeoutSeconds + (isLocal ? 0 : graceSeconds);
 }
 
@@ -193,7 +194,7 @@ function isDecided({ source }: Pending, { mode }: Role): boolean {
 /** The entry has both of the record's tuples. */
 function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Role): Decision {
   const [flow, record, seconds] = [wanted.flow, wanted.record!, secondsOf(wanted, role)];
-  const { mode, hold } = role;
+  const { mode, timeouts } = role;
   if (phaseOf(entry) > phaseOf(flow)) {
     if (record.entry === 'present' && hasRaced) return take('update', seconds);
     const hasBegunHere = isOfEarlierRun(wanted, role) || isOfTenure(wanted, role);
@@ -211,9 +212,10 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
   const setsLiberal = mode === 'standby' && checksWindows(entry) && !isClosedTcp(entry);
   // Where packets pass, they keep the timeout themselves.
   const isUsed = record.isLocal && !hasRaced && (isTcp || mode === 'addOnly');
-  const isDue = entry.timeoutSeconds + 1 < seconds || (mode === 'active' && hold.isExtended(entry));
+  const isDue =
+    entry.timeoutSeconds + 1 < seconds || (mode === 'active' && timeouts.isExtended(entry));
   return {
-    ...(isDue && !isUsed && !hold.isFixed(entry) ? take('renew', seconds) : nothing),
+    ...(isDue && !isUsed && !timeouts.isFixed(entry) ? take('renew', seconds) : nothing),
     setsLiberal,
   };
 }

@@ -52,8 +52,11 @@ export function planRow(row: Wanted, found: Found | null, role: Role): Decision 
   );
 }
 
-function write(action: 'create' | 'update', row: FlowFields, { mode, hold }: Role): Decision {
-  return take(action, mode === 'active' ? hold.rearmedSeconds(row) : hold.timeoutSeconds(row));
+function write(action: 'create' | 'update', row: FlowFields, { mode, timeouts }: Role): Decision {
+  return take(
+    action,
+    mode === 'active' ? timeouts.rearmedSeconds(row) : timeouts.timeoutSeconds(row),
+  );
 }
 
 /** Commits reach the pending records before their rows do. So a record has all of its row, or is of a later connection. */
@@ -87,7 +90,7 @@ export function isUnseenConnection(row: Wanted, entry: FlowFields, role: Role): 
   // While this kernel alone had a stream, its packets may have made a stray entry elsewhere, and the log took that for a one-way flow.
   const isOwn = isOpenTcp(entry)
     ? checksWindows(entry)
-    : isStray(row.flow, entry) && role.hold.isRenewed(entry);
+    : isStray(row.flow, entry) && role.timeouts.isRenewed(entry);
   if (isKnown || !isOwn || !isReplied(entry)) return false;
   return role.forwards || !role.wasMaster || !sameReply(row.flow, entry);
 }
@@ -95,14 +98,14 @@ export function isUnseenConnection(row: Wanted, entry: FlowFields, role: Role): 
 /** @returns null if the entry with the row's key yields to it */
 function keepSameKey(row: Wanted, entry: FlowFields, role: Role): Decision | null {
   const { flow } = row;
-  const { mode, forwards, hold } = role;
+  const { mode, forwards, timeouts } = role;
   const hasSameNat = sameReply(flow, entry);
   if (mode === 'active') return hasSameNat ? nothing : refuse(WriteResult.originalInUse);
   if (isClosingTcp(flow) && forwards && isNextHandshake(entry)) return nothing;
   if ((!hasSameNat || isClosingTcp(flow)) && isUnseenConnection(row, entry, role))
     return keepIfLater(row, entry, role);
   if (mode === 'addOnly') {
-    if (hold.isEarlierUse(entry, flow)) return null;
+    if (timeouts.isEarlierUse(entry, flow)) return null;
     if (hasSameNat) return hasMissedClose(row, entry, role) ? write('update', flow, role) : nothing;
     return masterKeeps(row, entry, row, role) ? refuse(WriteResult.originalInUse) : null;
   }
@@ -134,13 +137,16 @@ function keepIfLater(
   entry: FlowFields,
   role: Role,
 ): Decision | null {
-  const { hold, forwards, mode, uptimeMs } = role;
+  const { timeouts, forwards, mode, uptimeMs } = role;
   const isRival = !isClosingTcp(flow) && isReplied(flow);
   const hasTrafficLeft =
     notes & RowNote.ownedElsewhere || (mode === 'standby' && !forwards && role.wasMaster);
   if (isRival && hasTrafficLeft && !isOwn) return null;
   // A timeout has whole seconds. Traffic leaves a firewall without a daemon, so within the same second another one's connection is later.
-  const idleMs = hold.idleMs(entry, isRival && !isOwn && hold.idleMs(entry, true) > uptimeMs);
+  const idleMs = timeouts.idleMs(
+    entry,
+    isRival && !isOwn && timeouts.idleMs(entry, true) > uptimeMs,
+  );
   return idleMs > ageMs ? null : { ...nothing, reports: 'next', seconds: idleMs / 1_000 };
 }
 
@@ -166,22 +172,22 @@ function masterKeeps(
   row: Wanted,
   entry: FlowFields,
   known: Known,
-  { hold, events }: Role,
+  { timeouts, events }: Role,
 ): boolean {
   if (isClosedTcp(row.flow) || (isReplied(entry) && !isReplied(row.flow))) return true;
   if (isClosedTcp(entry)) return false;
   if (row.notes & RowNote.olderRival) return true;
-  if ((hold.isUnused(entry) || isOpenTcp(entry)) && !checksWindows(entry)) return false;
+  if ((timeouts.isUnused(entry) || isOpenTcp(entry)) && !checksWindows(entry)) return false;
   if (known.isNew) return known.isRecent || isReplied(entry);
-  return events !== 'complete' && hold.idleMs(entry) <= row.ageMs;
+  return events !== 'complete' && timeouts.idleMs(entry) <= row.ageMs;
 }
 
 /** Packets pass this standby, and most cause no event. @returns null if the entry of the row's connection shows none that the log needs */
 function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role): Decision | null {
-  const { hold } = role;
+  const { timeouts } = role;
   const lead = stageOf(entry) - stageOf(flow);
   if (lead > 0 && isOpenTcp(entry)) return report;
-  if (lead > 0 && isClosingTcp(flow) && !hold.isExtended(entry)) return nothing;
+  if (lead > 0 && isClosingTcp(flow) && !timeouts.isExtended(entry)) return nothing;
   if (lead !== 0 || reason !== Reason.dumped) return null;
   if (!isOpenTcp(entry)) {
     // The row may have a grace that a packet has since taken from the active node's entry.
@@ -189,13 +195,13 @@ function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role):
     const isNews =
       entry.protocol !== Protocol.tcp || leftSeconds > flow.timeoutSeconds + movedSecondsMin;
     // A repeated FIN takes a half-closed connection to TIME_WAIT, where its data still passes.
-    const isInUse = stageOf(entry) === TcpState.timeWait && !hold.isExtended(entry);
-    return isNews && (isInUse || hold.isRenewed(entry)) ? report : null;
+    const isInUse = stageOf(entry) === TcpState.timeWait && !timeouts.isExtended(entry);
+    return isNews && (isInUse || timeouts.isRenewed(entry)) ? report : null;
   }
   if (!hasTrackedPackets(entry)) return null;
   // Its packets renew it here alone. Five days later the active node would let it expire.
   if (entry.timeoutSeconds >= expiringSeconds)
-    return 2 * flow.timeoutSeconds < hold.rearmedSeconds(flow) ? report : null;
+    return 2 * flow.timeoutSeconds < timeouts.rearmedSeconds(flow) ? report : null;
   if (hasUnacknowledgedData(entry)) return { ...report, setsLiberal: true };
   // A new entry has tracked no packets, so a dead connection is not renewed for ever.
   return { ...write('create', flow, role), reports: 'same' };
@@ -203,13 +209,13 @@ function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role):
 
 /** A standby has the entry of the row's connection. @returns null if it has to be created again */
 function follow(row: FlowFields, entry: FlowFields, role: Role): Decision | null {
-  const { forwards, hold } = role;
+  const { forwards, timeouts } = role;
   // Its windows and its count of retransmissions are stale, and no update resets them (docs/internals/windows.md).
   if (!forwards && hasTrackedPackets(entry)) return null;
   const isInUse =
     forwards && (isClosedTcp(entry) || (isOpenTcp(entry) && hasTrackedPackets(entry)));
-  const isDue = !isInUse && hold.isDue(row, entry);
-  if (isDue && hold.isFixed(entry)) return null;
+  const isDue = !isInUse && timeouts.isDue(row, entry);
+  if (isDue && timeouts.isFixed(entry)) return null;
   if (isDue || flowDifference('table', row, entry) !== 0) return write('update', row, role);
   return checksWindows(entry) && !isClosedTcp(entry) ? { ...nothing, setsLiberal: true } : nothing;
 }

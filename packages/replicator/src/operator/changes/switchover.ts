@@ -24,7 +24,7 @@ const readyMsMax = 2_000;
 /** Between two attempts to move leadership. */
 const transferRetryMs = 200;
 /** Members step back for at least 3 s after each handover. */
-const holdRenewalMs = 1_000;
+const pinRenewalMs = 1_000;
 
 /** A planned move of traffic and leadership to a member that is ready for them. */
 export class Switchover {
@@ -69,7 +69,7 @@ export class Switchover {
   }
 
   /** Keeps the other members stepped back while `target` is active. @returns how to stop renewing that */
-  hold(target: string, group: string): () => Promise<void> {
+  pin(target: string, group: string): () => Promise<void> {
     const { clock } = this.#node.dependencies;
     let isReleased = false;
     const renew = async (): Promise<void> => {
@@ -78,7 +78,7 @@ export class Switchover {
         // A member that has activated just before this handover must not step back for it.
         const active = this.#activeOf(group);
         if (active !== null && active !== target) await this.#handOver(group, active);
-        await until(clock, () => isReleased, { timeoutMs: holdRenewalMs });
+        await until(clock, () => isReleased, { timeoutMs: pinRenewalMs });
       }
     };
     const renewing = renew().catch(() => 'without the log, the priorities decide');
@@ -88,7 +88,7 @@ export class Switchover {
     };
   }
 
-  /** Whether the VIPs stay on `target` only with a `hold`. */
+  /** Whether the VIPs stay on `target` only with a `pin`. */
   mayBePreempted(target: string, group: string, status: NodeStatus): boolean {
     const { followsLeader } = policyOf(this.#options.vrrpMode);
     return !followsLeader && this.#rivalsOf(target, group, status).length > 0;

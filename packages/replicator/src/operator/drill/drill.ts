@@ -138,13 +138,13 @@ export class Drill {
     const judged = traffic?.follow(state).then((mustReturn) => {
       plan.mustReturn = mustReturn;
     });
-    const holds = plan.returns && switchover.mayBePreempted(target, group, status());
+    const needsPin = plan.returns && switchover.mayBePreempted(target, group, status());
     let release: (() => Promise<void>) | undefined;
     try {
       return await this.#timed(plan, this.#node.options.node, target, async () => {
         await throughLog(switchover.moveTraffic(target, group));
         isPending = false;
-        if (holds) release = switchover.hold(target, group);
+        if (needsPin) release = switchover.pin(target, group);
       });
     } finally {
       isPending = false;
