@@ -5,8 +5,8 @@ import { readFirewallFacts, readWitnessFacts } from '../health/members/host-fact
 import type { Host } from '../host/host.ts';
 import { programOf } from '../kernel/port-owner.ts';
 import { replicatorOptions, witnessOptions } from '../part-options.ts';
-import { additionsReader } from '../reach/additions.ts';
-import { HostNetwork } from '../reach/host-network.ts';
+import { additionsReader } from '../path-checks/additions.ts';
+import { HostNetwork } from '../path-checks/host-network.ts';
 import type { SharedState } from '../settings/shared-state.ts';
 import { VERSION } from '../version.ts';
 import type { Storage } from './storage.ts';

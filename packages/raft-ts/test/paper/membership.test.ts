@@ -117,9 +117,9 @@ describe('Raft paper 6 and dissertation 4: membership changes', () => {
     const { lastIndex } = bench.core.state.log;
     for (const id of ['b', 'c']) bench.acknowledge(id, lastIndex);
     expect(bench.core.state.commit).toBe(lastIndex);
-    expect(refusal(bench, { promote: ['d'] })).toBe('not-level d');
+    expect(refusal(bench, { promote: ['d'] })).toBe('lagging d');
     bench.acknowledge('d', 5);
-    expect(refusal(bench, { promote: ['d'] })).toBe('not-level d');
+    expect(refusal(bench, { promote: ['d'] })).toBe('lagging d');
     bench.acknowledge('d', lastIndex - caughtUpLagEntriesMax);
     expect(refusal(bench, { promote: ['d'] })).toBe('begun');
   });

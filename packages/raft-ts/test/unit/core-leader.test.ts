@@ -387,7 +387,7 @@ describe('changes of the members', () => {
   it('a learner that has never answered is not level, however short the log is', () => {
     const bench = new CoreBench({ config: { ...bootstrap, learners: ['d'] } }).lead('b', 'c');
     bench.acknowledge('b', 1);
-    expect(refusal(bench, { promote: ['d'] })).toBe('not-level d');
+    expect(refusal(bench, { promote: ['d'] })).toBe('lagging d');
   });
 
   it('a joint configuration that is not left by itself keeps other changes out', () => {

@@ -110,7 +110,7 @@ describe('what a removed member has said', () => {
     const state = new ClusterState();
     state.raiseFeatureLevel({ kind: CommandKind.feature, level: 1 });
     announce(state, 'fw2');
-    state.level({ kind: CommandKind.synced, node: 'fw2', kernelIncarnation: 'boot' });
+    state.synced({ kind: CommandKind.synced, node: 'fw2', kernelIncarnation: 'boot' });
     state.configure(both);
     expect(state.member('fw2')).toMatchObject({ synced: true, ready: true });
     state.configure({ ...without, votersOutgoing: ['fw1', 'fw2'] });

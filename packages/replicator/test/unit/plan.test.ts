@@ -5,7 +5,7 @@ import { WriteResult } from '../../src/data-thread/messages/peer-message.ts';
 import { plan } from '../../src/data-thread/planner/plan.ts';
 import { Reason, RowNote } from '../../src/data-thread/planner/plan-facts.ts';
 import { isReplied } from '../../src/flows/tcp-tracking.ts';
-import { Hold } from '../../src/kernel/entry-timeouts.ts';
+import { EntryTimeouts } from '../../src/kernel/entry-timeouts.ts';
 import { applierDefaults } from '../../src/options.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -25,7 +25,7 @@ const present = { ...missing, entry: 'present' };
 const recent = { isNew: true, isRecent: true };
 const standby = {
   ...{ mode: 'standby', epoch: 1, forwards: false, events: 'complete', uptimeMs: 60_000 },
-  ...{ hold: new Hold(applierDefaults), isReplicated: () => true, isAdmitted: isReplied },
+  ...{ timeouts: new EntryTimeouts(applierDefaults), isReplicated: () => true, isAdmitted: isReplied },
 };
 const [master, active] = [{ mode: 'addOnly', wasMaster: true }, { mode: 'active' }];
 const [forwards, lost] = [{ forwards: true }, { events: 'lost' }];

@@ -1,11 +1,11 @@
 import { FlowAttribute, type FlowRecord } from '@raftwall/flow-table';
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { Hold } from '../../src/kernel/entry-timeouts.ts';
+import { EntryTimeouts } from '../../src/kernel/entry-timeouts.ts';
 import { applierDefaults } from '../../src/options.ts';
 import { established, flowOf } from '../support/flows.ts';
 
-const hold = new Hold(applierDefaults);
+const timeouts = new EntryTimeouts(applierDefaults);
 const OFFLOAD = 1 << 14;
 
 /** As the kernel reports a flow in a flowtable; what a reused cell has of other flows is rubbish. */
@@ -28,7 +28,7 @@ describe('K14 holds that ran down', () => {
   ])(
     'K14 holds: an established connection is worn when its next keepalive may be late, of %i s',
     (tcpEstablishedSeconds, worn) => {
-      const other = new Hold({ ...applierDefaults, tcpEstablishedSeconds });
+      const other = new EntryTimeouts({ ...applierDefaults, tcpEstablishedSeconds });
       const entries = [300, 3_000, 7_100, 11_000].map((left) => flowOf({ timeoutSeconds: left }));
       expect(entries.map((entry) => other.isWorn(flowOf(), entry))).toEqual(worn);
     },
@@ -37,7 +37,7 @@ describe('K14 holds that ran down', () => {
   it('K14 holds: a standby never keeps a flow for less time than it has left', () => {
     const row = flowOf({ protocol: 17, timeoutSeconds: 400 });
     const entry = (timeoutSeconds: number) => flowOf({ protocol: 17, timeoutSeconds });
-    expect([301, 399, 401].map((left) => hold.isDue(row, entry(left)))).toEqual([
+    expect([301, 399, 401].map((left) => timeouts.isDue(row, entry(left)))).toEqual([
       true,
       true,
       false,
@@ -46,14 +46,14 @@ describe('K14 holds that ran down', () => {
 });
 
 describe('K14 holds of established TCP with a timeout of 40 s', () => {
-  const short = new Hold({ ...applierDefaults, tcpEstablishedSeconds: 40 });
+  const short = new EntryTimeouts({ ...applierDefaults, tcpEstablishedSeconds: 40 });
   const copy = flowOf({ timeoutSeconds: 500 });
 
   it('are not confused with a timeout policy', () => {
     const used = flowOf({ timeoutSeconds: 500 });
     used.tcpFlagsOriginal |= ConntrackTcpFlag.maxAckSet;
     const entries = [copy, used, flowOf({ timeoutSeconds: 3_600 })];
-    expect(entries.map((entry) => short.isHeld(flowOf(), entry))).toEqual([true, false, false]);
+    expect(entries.map((entry) => short.hasExtension(flowOf(), entry))).toEqual([true, false, false]);
   });
 
   it('do not look like a recent packet', () => {
@@ -63,11 +63,11 @@ describe('K14 holds of established TCP with a timeout of 40 s', () => {
 
 describe('K14 holds of offloaded flows', () => {
   it('K14 holds: an offloaded TCP flow is established, whatever state is left in the cell', () => {
-    expect(hold.timeoutSeconds(offloaded(6))).toBe(applierDefaults.tcpEstablishedSeconds);
-    expect(hold.rearmedSeconds(offloaded(6))).toBe(applierDefaults.tcpEstablishedSeconds);
+    expect(timeouts.timeoutSeconds(offloaded(6))).toBe(applierDefaults.tcpEstablishedSeconds);
+    expect(timeouts.rearmedSeconds(offloaded(6))).toBe(applierDefaults.tcpEstablishedSeconds);
     const closing = flowOf({ state: 7, status: established | OFFLOAD, timeoutSeconds: 5 });
-    expect(hold.timeoutSeconds(closing)).toBe(applierDefaults.extensionSeconds);
-    expect(hold.rearmedSeconds(closing)).toBe(1);
+    expect(timeouts.timeoutSeconds(closing)).toBe(applierDefaults.extensionSeconds);
+    expect(timeouts.rearmedSeconds(closing)).toBe(1);
   });
 
   it('K14 holds: another one is kept for the hold alone, and then as long as the kernel keeps a stream', () => {
@@ -76,8 +76,8 @@ describe('K14 holds of offloaded flows', () => {
       flowOf({ protocol: 17, status: established | OFFLOAD, timeoutSeconds }),
     );
     for (const flow of [offloaded(17), ...rows]) {
-      expect(hold.timeoutSeconds(flow)).toBe(applierDefaults.extensionSeconds);
-      expect(hold.rearmedSeconds(flow)).toBe(applierDefaults.udpStreamSeconds);
+      expect(timeouts.timeoutSeconds(flow)).toBe(applierDefaults.extensionSeconds);
+      expect(timeouts.rearmedSeconds(flow)).toBe(applierDefaults.udpStreamSeconds);
     }
   });
 
@@ -85,9 +85,9 @@ describe('K14 holds of offloaded flows', () => {
     const row = flowOf({ protocol: 17, timeoutSeconds: 30 });
     const entry = offloaded(17);
     for (entry.timeoutSeconds of [0, 600, 77_777]) {
-      expect(hold.isDue(row, entry)).toBe(false);
-      expect(hold.isHeld(row, entry)).toBe(false);
-      expect(hold.hasMoved(row, entry)).toBe(false);
+      expect(timeouts.isDue(row, entry)).toBe(false);
+      expect(timeouts.hasExtension(row, entry)).toBe(false);
+      expect(timeouts.hasMoved(row, entry)).toBe(false);
     }
   });
 });
