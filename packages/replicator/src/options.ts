@@ -223,8 +223,10 @@ export const reconcilerDefaults: ReconcilerOptions = {
   sliceMs: 2,
 };
 
+export const vrrpModes = ['follow', 'lead', 'strict'] as const;
+
 /** Who decides where the virtual address is: VRRP, the Raft leader, or only a leader with a live quorum. */
-export type VrrpMode = 'follow' | 'lead' | 'strict';
+export type VrrpMode = (typeof vrrpModes)[number];
 
 export interface ActivityOptions {
   /** The active node asks for leadership after so much activity (rule A5), and twice as late after each refusal. */

@@ -19,7 +19,7 @@ const [rounds, roundsPerCommit] = [400, 25];
 const nodes = ['active', 'standby'];
 
 /**
- * Runs synthetic flows between two data threads of its own, so that V8 has compiled the code of both roles before the first burst. They share
+ * Runs synthetic flows between two data loops of its own, so that V8 has compiled the code of both roles before the first burst. They share
  * nothing with the real one, and have no sockets.
  *
  * @param isBusy whether real work goes first

@@ -17,7 +17,7 @@ export type DataNews = Exclude<FromDataThread, { kind: 'done' }>;
 /** The data thread serves the other firewalls between two requests. */
 const lookupsPerRequest = 250;
 
-/** A data thread in the node's own thread. */
+/** Runs the data thread's loop in the node's own thread. */
 export function localChannel(ports: Omit<DataPorts, 'post'>): DataChannel {
   let listener = (_: FromDataThread): void => {};
   const loop = new DataLoop({ ...ports, post: (message) => listener(message) });

@@ -67,7 +67,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   readonly sync: UnprotectedFlows;
 }
 
-/** The data thread of one traffic group. */
+/** The parts that move the flows of one traffic group. */
 export interface GroupParts extends CaptureParts {
   readonly changes: CommittedChanges;
   readonly kernelEvents: KernelEvents;
@@ -82,7 +82,7 @@ export interface GroupParts extends CaptureParts {
   readonly carried: CarriedFlows;
 }
 
-/** All that the data thread knows of the role. */
+/** All that these parts know of the role. */
 export interface RolePort extends Pick<TenureContext, 'vipStamps' | 'followsVips'> {
   readonly dispatch: (input: Input) => void;
   readonly mayClean: () => boolean;

@@ -46,7 +46,7 @@ type EffectHandlers = {
   readonly [Kind in Effect['kind']]: (effect: Effect & { kind: Kind }) => void;
 };
 
-/** One node's part in one traffic group: it feeds the role state machine, and runs its effects on the data thread. */
+/** One node's part in one traffic group: it feeds the role state machine, and runs its effects. */
 export class TrafficGroup {
   readonly name: string;
   virtualAddresses: ReadonlySet<string>;

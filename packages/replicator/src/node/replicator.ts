@@ -6,7 +6,7 @@ import type { NodeOptions, ReplicatorOptions } from '../options.ts';
 import type { KernelTable } from '../ports.ts';
 import { ClusterNode } from './node.ts';
 
-/** For a data thread in another thread, which has the kernel's sockets and the queues. */
+/** For a data thread apart from the main one, which has the kernel's sockets and the queues. */
 interface ThreadedDependencies extends Omit<ReplicatorDependencies, 'kernel'> {
   readonly kernel: KernelTable;
   readonly dataChannel: DataChannel;

@@ -1,4 +1,5 @@
 import { Type } from '@sinclair/typebox';
+import { vrrpModes } from '../options.ts';
 import { PathsSchema } from '../path-checks/paths-schema.ts';
 import { CoverageField } from './coverage-schema.ts';
 import { HealthSchema } from './health-schema.ts';
@@ -20,7 +21,7 @@ const VrrpPrioritySchema = Type.Object({
 });
 
 const VrrpSchema = Type.Object({
-  mode: OneOf(['follow', 'lead', 'strict']),
+  mode: OneOf(vrrpModes),
   state: VrrpStateSchema,
   splitVip: Type.Boolean({
     description: 'Split brain: this node is MASTER, and another is active.',

@@ -53,7 +53,11 @@ describe('K14 holds of established TCP with a timeout of 40 s', () => {
     const used = flowOf({ timeoutSeconds: 500 });
     used.tcpFlagsOriginal |= ConntrackTcpFlag.maxAckSet;
     const entries = [copy, used, flowOf({ timeoutSeconds: 3_600 })];
-    expect(entries.map((entry) => short.hasExtension(flowOf(), entry))).toEqual([true, false, false]);
+    expect(entries.map((entry) => short.hasExtension(flowOf(), entry))).toEqual([
+      true,
+      false,
+      false,
+    ]);
   });
 
   it('do not look like a recent packet', () => {

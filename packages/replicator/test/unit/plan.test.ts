@@ -25,7 +25,11 @@ const present = { ...missing, entry: 'present' };
 const recent = { isNew: true, isRecent: true };
 const standby = {
   ...{ mode: 'standby', epoch: 1, forwards: false, events: 'complete', uptimeMs: 60_000 },
-  ...{ timeouts: new EntryTimeouts(applierDefaults), isReplicated: () => true, isAdmitted: isReplied },
+  ...{
+    timeouts: new EntryTimeouts(applierDefaults),
+    isReplicated: () => true,
+    isAdmitted: isReplied,
+  },
 };
 const [master, active] = [{ mode: 'addOnly', wasMaster: true }, { mode: 'active' }];
 const [forwards, lost] = [{ forwards: true }, { events: 'lost' }];
