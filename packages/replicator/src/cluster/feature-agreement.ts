@@ -1,5 +1,5 @@
 import { CommandKind, encodeCommand } from '../log/command.ts';
-import { ownFeatureLevel } from '../log/feature-level.ts';
+import { commonFeatureLevel, ownFeatureLevel } from '../log/feature-level.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import type { ConsensusStatus } from '../ports.ts';
 
@@ -15,6 +15,8 @@ export class FeatureAgreement {
   readonly #dependencies: NodeContext;
   /** The term that this node leads, and since when. */
   #reign: { readonly term: number; readonly sinceMs: number; hasAsked: boolean } | null = null;
+  /** Since when this node has had a quorum, and a level below the common one. */
+  #belowCommonSinceMs: number | null = null;
 
   constructor(options: { readonly node: string }, dependencies: NodeContext) {
     this.#options = options;
@@ -24,6 +26,7 @@ export class FeatureAgreement {
   check({ role, quorum, term, members }: ConsensusStatus): void {
     const { consensus, state, clock, tasks } = this.#dependencies;
     if (state.featureLevel >= ownFeatureLevel) return;
+    this.#requireCommonLevel(quorum);
     if (role !== 'leader' || !quorum) {
       this.#reign = null;
       return;
@@ -40,6 +43,19 @@ export class FeatureAgreement {
       const command = encodeCommand({ kind: CommandKind.rollCall, node });
       tasks.run('roll-call', () => consensus.propose(command));
     }
+  }
+
+  /**
+   * A member that has never started keeps the level at 0. This release writes entries of the common level all the same, and
+   * the previous one stores and steers wrongly below it. The leader may run that release, so any member raises the level.
+   */
+  #requireCommonLevel(hasQuorum: boolean): void {
+    const { state, clock, tasks } = this.#dependencies;
+    const isBelow = hasQuorum && state.featureLevel < commonFeatureLevel;
+    this.#belowCommonSinceMs = isBelow ? (this.#belowCommonSinceMs ?? clock.nowMs()) : null;
+    if (this.#belowCommonSinceMs === null) return;
+    if (clock.nowMs() - this.#belowCommonSinceMs >= askAfterMs)
+      tasks.run('feature', () => this.#raise(commonFeatureLevel));
   }
 
   async #raise(level: number): Promise<void> {

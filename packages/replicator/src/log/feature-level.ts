@@ -7,3 +7,6 @@
  * A program reads every level up to its own (ADR 5). Every member that runs reads level 4, so only level 5 waits for the agreement.
  */
 export const ownFeatureLevel = 5;
+
+/** That of the previous release. Older members are refused. */
+export const commonFeatureLevel = 4;

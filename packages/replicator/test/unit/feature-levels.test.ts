@@ -49,7 +49,7 @@ describe('feature levels', () => {
     expect(levelsOf(cluster)).toEqual([5, 5, 5]);
   });
 
-  it('a cluster whose last member has never started has level 0, and commits and stores a token', async () => {
+  it('a cluster whose last member has never started has level 0 at first, and commits and stores a token', async () => {
     const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
     for (const id of ['fw1', 'fw2']) await cluster.node(id).start();
     const record = { type: 'api', name: 'ops', version: 1_800_000_000_000, details: '' } as const;
@@ -58,6 +58,18 @@ describe('feature levels', () => {
     expect(await commit).toBe(true);
     const restored = ClusterState.decode(cluster.node('fw1').state.encode());
     expect([restored.featureLevel, restored.tokens.all()]).toEqual([0, [record]]);
+  });
+
+  it("such a cluster gets the previous release's level, also from a follower", async () => {
+    const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
+    // A leader of that release waits for the third member.
+    cluster.node('fw1').isOlder = true;
+    await cluster.node('fw1').start();
+    cluster.node('fw1').replicator.parts.featureAgreement.check = () => undefined;
+    await cluster.node('fw2').start();
+    await cluster.clock.advance(5_000);
+    expect(raisesOf(cluster)).toEqual([4]);
+    expect(cluster.node('fw1').state.featureLevel).toBe(4);
   });
 
   it('a leader whose stored state lacks the levels of the others asks them once', async () => {
