@@ -51,12 +51,12 @@ function decide(reason: string, facts) {
   const first = plan(wanted, null, role);
   const isInTheWay = Boolean(found.same ?? found.other);
   const looksUp = first.action === 'look-up' || (first.action === 'create' && isInTheWay);
-  const { action, verdict, reports, setsLiberal } = looksUp ? plan(wanted, found, role) : first;
+  const { action, result, reports, setsLiberal } = looksUp ? plan(wanted, found, role) : first;
   if (action === 'create' && isInTheWay)
-    return verdict === WriteResult.clashed ? 'clash' : 'replace';
+    return result === WriteResult.clashed ? 'clash' : 'replace';
   if (action !== 'none') return action;
   if (reports || setsLiberal) return reports ? 'report' : 'liberal';
-  return verdict === WriteResult.later ? 'retry' : 'nothing';
+  return result === WriteResult.later ? 'retry' : 'nothing';
 }
 
 /** By reason and situation: the result, and examples. */
