@@ -134,7 +134,7 @@ describe('circles', () => {
 
   it('the folders inside a layer of the replicator do so too', () => {
     const inside = localImports.filter(([from]) =>
-      /replicator\/src\/(table|cluster|operator)\//.test(from),
+      /replicator\/src\/(data-thread|health|log|operator)\//.test(from),
     );
     expect(inside).not.toEqual([]);
     expect(circular(inside, dirname)).toEqual([]);
