@@ -29,13 +29,20 @@ it.for(withTrial)(
       await startTrial(master, backup);
       await trial(backup, 'accept');
 
-      for (const it of [backup, master]) {
-        it.tree = current;
-        await it.systemctl('restart', 'raftwalld');
+      // Only the previous release can be upgraded one member at a time.
+      const isRolling = commit === releases.at(-1)!.commit;
+      for (const together of isRolling ? [[backup], [master]] : [both]) {
+        for (const it of together) await it.systemctl('stop', 'raftwalld');
+        for (const it of together) {
+          it.tree = current;
+          await it.systemctl('start', 'raftwalld');
+        }
         const members = both.map(() => ({ reachable: true, version: expect.any(String) }));
-        await expect
-          .poll(() => it.status(), { interval: 500 })
-          .toMatchObject({ quorum: true, members });
+        for (const it of together) {
+          await expect
+            .poll(() => it.status(), { interval: 500 })
+            .toMatchObject({ quorum: true, members });
+        }
         await expect.poll(() => backup.status(), { interval: 500 }).toMatchObject({ ready: true });
       }
       // `accept` is refused until the restarted MASTER has written its flows to the log.
