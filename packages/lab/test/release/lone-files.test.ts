@@ -58,7 +58,9 @@ it.for(withSavedFlows)(
         expect((await ipset(firewall, 'save banned')).match(/10\.9\.0\.\d/g)).toEqual(['10.9.0.2']);
       }
       const after = await clientOf(fw1).timeline();
-      expect(after.events.map(({ message }) => message)).toEqual(expect.arrayContaining(own));
+      // The boot gives an open problem its outcome.
+      const kept = own.map((it) => expect.stringContaining(it.replace('Not resolved yet.', '')));
+      expect(after.events.map(({ message }) => message)).toEqual(expect.arrayContaining(kept));
     };
     await withCluster(site, scenario, prepare);
   },
