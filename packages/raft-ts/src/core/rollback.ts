@@ -3,8 +3,6 @@ import { appendOwn } from './replication.ts';
 import type { RaftState } from './state.ts';
 import { type Entry, EntryType, type Index, type LogId, type SnapshotMeta } from './types.ts';
 
-/** A leader that can lower its match index has done so after this many election timeouts. */
-const leaderPatience = 4;
 /** For each heartbeat. */
 const paddingEntriesMax = 1024;
 
@@ -18,15 +16,9 @@ function endTerm(state: RaftState): void {
   state.becomeFollower(state.term + 1, null);
 }
 
-/** A heartbeat commits only entries that this member has acknowledged. Leaders before 0.5.0 never send those again. */
+/** A heartbeat commits only entries that this member has acknowledged. */
 export function checkHeartbeat(state: RaftState, { commit }: Heartbeat): void {
-  if (commit <= state.log.lastIndex) {
-    state.resendDueTick = null;
-    return;
-  }
-  noteRollback(state);
-  state.resendDueTick ??= state.now + leaderPatience * state.options.electionTicksMax;
-  if (state.now >= state.resendDueTick) endTerm(state);
+  if (commit > state.log.lastIndex) noteRollback(state);
 }
 
 /** Whether the log has other data at this index and term. A leader whose memory was rolled back uses both again. */

@@ -134,8 +134,6 @@ export class RaftState {
   matched: Index = 0;
   /** Follower: what the present leader says that all members hold. */
   allMatched: Index = 0;
-  /** Follower: the leader counts on entries that were rolled back here, and must notice that by this tick. */
-  resendDueTick: number | null = null;
   /** Follower: the leader lacks entries that are committed here. Only its snapshot can replace them. */
   isDiverged = false;
   /** Candidate: votes of this campaign. */
@@ -267,7 +265,6 @@ export class RaftState {
     this.reads = new ReadIndexQueue();
     if (this.progress.size > 0) this.progress = new Map();
     if (this.votes.size > 0) this.votes = new Map();
-    this.resendDueTick = null;
     this.isDiverged = false;
     this.transferTarget = null;
     this.uncommittedBytes = 0;

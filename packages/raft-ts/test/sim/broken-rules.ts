@@ -123,10 +123,7 @@ const ownRules: readonly BrokenRule[] = [
   },
   {
     rule: 'a member that was rolled back gets its entries again (L6)',
-    patches: [
-      patch('core/progress', 'this.match = 0;', ''),
-      patch('core/rollback', 'state.now >= state.resendDueTick', 'false'),
-    ],
+    patches: [patch('core/progress', 'this.match = 0;', '')],
     seed: 8,
     seedsMax: 60,
     found: /no agreement/,
