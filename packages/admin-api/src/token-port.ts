@@ -1,8 +1,8 @@
 /** A token with which one node can join. */
 export interface JoinToken {
   readonly token: string;
-  /** For listing and revoking. Release 0.2.0 lacks it. */
-  readonly id?: string;
+  /** For listing and revoking. */
+  readonly id: string;
   /** ISO 8601. */
   readonly expiresAt: string;
 }

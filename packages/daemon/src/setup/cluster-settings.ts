@@ -30,7 +30,7 @@ export interface PriorityBand {
   readonly priority: number;
   /** Of the track file, and of the script that checks its age. */
   readonly weight: number;
-  /** This firewall and those that joined before it. Missing for generated files, and from release 0.2.0. */
+  /** This firewall and those that joined before it. Missing for generated files. */
   readonly ranks?: readonly FirewallRank[];
 }
 

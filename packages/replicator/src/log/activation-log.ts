@@ -13,7 +13,7 @@ export interface Takeover {
   readonly cause: string;
   /** Sentences that follow the cause's own. */
   readonly detail?: string | undefined;
-  /** Replaces the cause's own sentence. Releases before 0.5.0 ignore this and the next. */
+  /** Replaces the cause's own sentence. Releases before 0.5.0 did not store this and the next. */
   readonly text?: string | undefined;
   readonly outageMs?: number | undefined;
 }
@@ -128,7 +128,6 @@ export class ActivationLog {
   encode(): readonly unknown[] {
     return this.#decided.map(({ index, group, node, epoch, refusedReason, takeover }) => [
       ...[index, group, node, epoch, refusedReason],
-      // Release 0.1.0 ignores it.
       ...(takeover === undefined ? [] : [rowOf(takeover)]),
     ]);
   }

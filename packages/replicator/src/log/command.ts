@@ -29,9 +29,9 @@ export interface BatchCommand {
   /** Counts from 1 in each epoch. */
   readonly sequence: number;
   readonly operations: Uint8Array;
-  /** One little-endian double for each create. Releases before 0.3.0 neither write nor read it. */
+  /** One little-endian double for each create. Releases before 0.3.0 did not store it. */
   readonly generations?: Uint8Array;
-  /** Those of its deletes that a program has made, as operations. It needs `generations`. Releases before 0.4.0 neither write nor read it. */
+  /** Those of its deletes that a program has made, as operations. It needs `generations`. Releases before 0.4.0 did not store it. */
   readonly revoked?: Uint8Array;
   /** The connections that have closed before their commit, as creates. They get no rows. Their generations follow those of `operations`. It needs `revoked`. */
   readonly closed?: Uint8Array;

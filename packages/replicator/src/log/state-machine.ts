@@ -65,9 +65,9 @@ export interface AppliedListener {
   onSurvey(command: SurveyCommand, index: number): void;
   onSurveyed(command: SurveyedCommand): void;
   onProgress(command: ProgressCommand): void;
-  onSteering?(): void;
-  onSets?(batch: SetBatch, index: number, members: readonly string[]): void;
-  onQuestion?(command: QuestionCommand | AnswerCommand, index: number): void;
+  onSteering(): void;
+  onSets(batch: SetBatch, index: number, members: readonly string[]): void;
+  onQuestion(command: QuestionCommand | AnswerCommand, index: number): void;
   /** A row was created, replaced (another life of the tuple) or changed, by a batch of that node. */
   onFlowChanged(
     slot: number,
@@ -77,7 +77,7 @@ export interface AppliedListener {
   /** Only the remaining time of a row has changed. */
   onFlowTouched(slot: number): void;
   /** Connections have closed before their commit. It comes before the batch's rows, which may be of their tuples' next connections. */
-  onFlowsClosed?(creates: Uint8Array): void;
+  onFlowsClosed(creates: Uint8Array): void;
   /** A row is about to leave the table. @param isRevoked whether a program has deleted the flow */
   onFlowRemoved(flow: FlowFields, isRevoked?: boolean): void;
   /** An expectation came into the state or left it, by a batch of that node. */
@@ -277,7 +277,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
         return state.raiseFeatureLevel(command);
       case CommandKind.steering: {
         const outcome = state.steer(command.map);
-        listener.onSteering?.();
+        listener.onSteering();
         return outcome;
       }
       case CommandKind.settings:
@@ -291,7 +291,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
         return accepted;
       case CommandKind.question:
       case CommandKind.answer:
-        listener.onQuestion?.(command, index);
+        listener.onQuestion(command, index);
         return accepted;
     }
   }
@@ -300,7 +300,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     const { state, listener } = this.#dependencies;
     const members = state.members().map(({ id }) => id);
     state.sets.apply(batch, index, members);
-    listener.onSets?.(batch, index, members);
+    listener.onSets(batch, index, members);
     return accepted;
   }
 
@@ -319,7 +319,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     const { table, counters } = this.#dependencies;
     try {
       this.#notes = new BatchNotes(command.generations, command.revoked);
-      if (command.closed) this.#dependencies.listener.onFlowsClosed?.(command.closed);
+      if (command.closed) this.#dependencies.listener.onFlowsClosed(command.closed);
       const counts = table.apply(operations, this.#observer);
       counters.operationsApplied.create += counts.created + counts.replaced;
       counters.operationsApplied.update += counts.updated;

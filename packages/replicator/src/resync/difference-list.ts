@@ -16,7 +16,7 @@ export const DifferenceKind = { missing: 1, extra: 2, different: 3 } as const;
 
 export type DifferenceKind = (typeof DifferenceKind)[keyof typeof DifferenceKind];
 
-/** What may differ in a flow. Releases before 0.4.0 read only the lower 16 bits. */
+/** What may differ in a flow. */
 export const DifferingPart = { ...FlowAttribute, expectation: 1 << 16 } as const;
 
 /** One flow in which two sides differ. */

@@ -76,7 +76,7 @@ export interface Commit {
   readonly kind: 'commit';
   readonly index: number;
   readonly operations?: Uint8Array;
-  /** Absent if the active node runs a release before 0.3.0. */
+  /** Absent in a batch that a release before 0.3.0 has stored. */
   readonly generations?: Uint8Array | undefined;
   readonly revoked?: Uint8Array | undefined;
   readonly closed?: Uint8Array | undefined;

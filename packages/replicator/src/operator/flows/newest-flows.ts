@@ -33,7 +33,7 @@ export class NewestFlows {
 
   async #waitFor(active: string, timeoutMs: number): Promise<void> {
     const { clock } = this.#node.dependencies;
-    if (active === this.#node.options.node) return await this.#node.settle?.();
+    if (active === this.#node.options.node) return await this.#node.settle();
     const index = await this.#node.parts.calls.ask(active, committedFlows, undefined, {
       timeoutMs,
     });
@@ -42,7 +42,7 @@ export class NewestFlows {
   }
 
   async #commit(): Promise<number> {
-    await this.#node.settle?.();
+    await this.#node.settle();
     return this.#node.appliedIndex;
   }
 }

@@ -101,7 +101,7 @@ export interface AdministeredNode extends TableNode {
   /** @param mode VRRP's, null without VRRP. */
   kernelSide(mode: VrrpMode | null): KernelSide;
   /** Commits the newest flows of this kernel, so that a reader finds them in the table. */
-  settle?(): Promise<void>;
+  settle(): Promise<void>;
   reconcileNow(reason: string): Promise<void>;
   /** Carries nothing any more until `undrain`; resolves when another node does. Rejects with a `RefusalError`. */
   drain(): Promise<void>;

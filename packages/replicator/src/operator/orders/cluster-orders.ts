@@ -33,7 +33,7 @@ export class ClusterOrders {
   async run(order: FlowOrder, by: string | null): Promise<FlowOrderResult> {
     const { parts, events, dependencies } = this.#node;
     if (!parts.flows?.forwards) throw notForwarding();
-    // An older member would ignore the filter, and change every flow.
+    // The filter is a loose search, and only for reading.
     if (order.query.endpoints !== undefined)
       throw new RefusalError('unsupported', 'the filter endpoints cannot select flows to change');
     const atMs = Date.now();
