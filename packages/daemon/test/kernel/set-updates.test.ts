@@ -111,6 +111,19 @@ describe('a load', { concurrent: slowdown === 1 }, () => {
     await a.sh(load('', head));
     await expectBoth('10.0.0.128/25, 10.5.0.0/16, 248.0.0.0/5');
   });
+
+  it('takes only its own part of a concatenated range that the kernel refuses beside it', async (test) => {
+    const head = 'set s { type ipv4_addr . inet_service; flags interval;';
+    const { a, b, expectBoth } = await loadedSite(test, load('', head));
+    await a.sh(add('10.0.0.0/23 . 1-300'));
+    await expectBoth('10.0.0.0/23 . 1-300');
+    const declared = '10.0.1.0-10.0.2.9 . 256-400';
+    await b.sh(load(declared, head));
+    const parts = '10.0.0.0/24 . 1-300, 10.0.1.0/24 . 1-255';
+    await expectBoth([...parts.split(', '), declared].sort().join(', '));
+    await a.sh(load('', head));
+    await expectBoth(parts);
+  });
 });
 
 describe('a copy', { concurrent: slowdown === 1 }, () => {

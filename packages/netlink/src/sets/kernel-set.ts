@@ -61,7 +61,7 @@ export interface KernelSet {
   write(writes: readonly ElementWrite[]): ReadonlyMap<string, number>;
   /** Those of the keys whose ranges the kernel refuses beside the others. */
   conflicting?(keys: readonly string[], others: readonly string[]): readonly string[];
-  /** By key: the parts of its range that lie outside the others. Concatenated ranges have none. */
+  /** By key: the parts of its range that the kernel takes beside the others. */
   remainders?(
     keys: readonly string[],
     others: readonly string[],

@@ -38,7 +38,7 @@ export interface NftLayout {
   readonly keyBytes: number;
   /** A range is two elements in the kernel: its start, and the first key after it. */
   readonly hasPairs: boolean;
-  /** Only for concatenated ranges: the padded length of each field. */
+  /** Only for concatenated ranges: the length of each field. A key pads each to four bytes. */
   readonly fieldBytes: readonly number[];
   /** The statements that rules give to the elements which they add. null if the set itself gives them to all. */
   readonly ruleStatements: number | null;
@@ -69,8 +69,8 @@ export function layoutOf(set: Buffer, fillers: readonly Buffer[]): NftLayout {
     type,
     keyBytes: number(SetField.keyBytes),
     hasPairs: hasRanges && fields === undefined,
-    fieldBytes: [...attributes(hasRanges ? fields : undefined, 1)].map(
-      (it) => (attribute(it, 1)!.readUInt32BE() + 3) & ~3,
+    fieldBytes: [...attributes(hasRanges ? fields : undefined, 1)].map((it) =>
+      attribute(it, 1)!.readUInt32BE(),
     ),
     ruleStatements: ofSet.length > 0 ? null : statementsOf(ofRules),
     defaultTimeoutMs: Number(attribute(set, SetField.timeout)?.readBigUInt64BE() ?? 0),

@@ -6,15 +6,26 @@ type Box = readonly (readonly [first: string, last: string])[];
 /** Sorts after every key. A range that reaches the last value has no end. */
 const openEnd = '\uffff';
 
+function padded(bytes: number): number {
+  return (bytes + 3) & ~3;
+}
+
+function keyOf(box: Box): string {
+  const corner = (side: 0 | 1): string =>
+    box.map((field) => field[side].padEnd(padded(field[side].length), '\0')).join('');
+  return corner(0) + corner(1);
+}
+
 /** The catch-all element has no box. */
 function boxesOf(keys: Iterable<string>, { fieldBytes, keyBytes }: NftLayout): Map<string, Box> {
   const boxes = new Map<string, Box>();
   for (const key of keys) {
     const lastKey = key.slice(-keyBytes);
-    let end = 0;
+    let next = 0;
     const box = fieldBytes.map((bytes) => {
-      end += bytes;
-      return [key.slice(end - bytes, end), lastKey.slice(end - bytes, end)] as const;
+      const start = next;
+      next += padded(bytes);
+      return [key.slice(start, start + bytes), lastKey.slice(start, start + bytes)] as const;
     });
     if (key !== '') boxes.set(key, box);
   }
@@ -75,22 +86,63 @@ export function conflicting(
   layout: NftLayout,
 ): readonly string[] {
   if (keys.length === 0 || others.length === 0) return [];
-  if (layout.hasPairs) return [...remainders(keys, others, layout).keys()];
-  if (layout.fieldBytes.length === 0) return [];
-  const boxes = [...boxesOf(others, layout).values()];
-  return [...boxesOf(keys, layout)].flatMap(([key, a]) =>
-    boxes.some((b) => blocks(a, b) && blocks(b, a)) ? key : [],
-  );
+  return [...remainders(keys, others, layout).keys()];
 }
 
-/** For each plain range that overlaps one of the others: its parts outside them. */
+/** For each range that no set can have beside the others: its parts outside those that are in its way. */
 export function remainders(
   keys: readonly string[],
   others: readonly string[],
-  { keyBytes, hasPairs }: NftLayout,
+  layout: NftLayout,
+): Map<string, string[]> {
+  if (keys.length === 0) return new Map();
+  if (layout.hasPairs) return plainRemainders(keys, others, layout);
+  return layout.fieldBytes.length > 0 ? boxRemainders(keys, others, layout) : new Map();
+}
+
+function boxRemainders(
+  keys: readonly string[],
+  others: readonly string[],
+  layout: NftLayout,
+): Map<string, string[]> {
+  const boxes = [...boxesOf(others, layout).values()];
+  const partsOf = (box: Box): Box[] => {
+    const rival = boxes.find((it) => blocks(box, it) && blocks(it, box));
+    return rival === undefined ? [box] : outside(box, rival).flatMap(partsOf);
+  };
+  const result = new Map<string, string[]>();
+  for (const [key, box] of boxesOf(keys, layout)) {
+    const parts = partsOf(box);
+    if (parts[0] !== box) result.set(key, parts.map(keyOf));
+  }
+  return result;
+}
+
+/** Cuts off what lies below and above `other`, field by field. The two must overlap. */
+function outside(box: Box, other: Box): Box[] {
+  const parts: Box[] = [];
+  let rest = box;
+  for (const [at, [first, last]] of box.entries()) {
+    const [low, high] = other[at]!;
+    if (first < low) parts.push(rest.with(at, [first, plus(low, -1n)]));
+    if (high < last) parts.push(rest.with(at, [plus(high, 1n), last]));
+    rest = rest.with(at, [first < low ? low : first, high < last ? high : last]);
+  }
+  return parts;
+}
+
+function plus(value: string, step: bigint): string {
+  const hex = Buffer.from(value, 'latin1').toString('hex');
+  const sum = (BigInt(`0x${hex}`) + step).toString(16).padStart(hex.length, '0');
+  return Buffer.from(sum, 'hex').toString('latin1');
+}
+
+function plainRemainders(
+  keys: readonly string[],
+  others: readonly string[],
+  { keyBytes }: NftLayout,
 ): Map<string, string[]> {
   const result = new Map<string, string[]>();
-  if (!hasPairs || keys.length === 0) return result;
   const startOf = (key: string): string => key.slice(0, keyBytes);
   const endOf = (key: string): string => key.slice(keyBytes) || openEnd;
   const sorted = others.filter(Boolean).sort();
