@@ -124,9 +124,10 @@ function outside(box: Box, other: Box): Box[] {
   let rest = box;
   for (const [at, [first, last]] of box.entries()) {
     const [low, high] = other[at]!;
-    if (first < low) parts.push(rest.with(at, [first, plus(low, -1n)]));
-    if (high < last) parts.push(rest.with(at, [plus(high, 1n), last]));
-    rest = rest.with(at, [first < low ? low : first, high < last ? high : last]);
+    const [isBelow, isAbove] = [first < low, high < last];
+    if (isBelow) parts.push(rest.with(at, [first, plus(low, -1n)]));
+    if (isAbove) parts.push(rest.with(at, [plus(high, 1n), last]));
+    rest = rest.with(at, [isBelow ? low : first, isAbove ? high : last]);
   }
   return parts;
 }
