@@ -140,7 +140,7 @@ class WiredNode implements RunningNode {
     await this.#startRenewal();
     const operator = new OperatorParts(wiring, member, host, this.#drift);
     this.#operator = operator;
-    const tcp = await openTransport(wiring, log, host, operator);
+    const tcp = await openTransport(wiring, { member, store: log }, host, operator);
     this.#tcp = tcp;
     const { raft, consensus } = await openRaft(
       wiring,

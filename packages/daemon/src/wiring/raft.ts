@@ -34,7 +34,7 @@ interface RaftParts {
 
 export async function openTransport(
   wiring: Wiring,
-  store: SegmentLogStore,
+  { member, store }: Pick<RaftParts, 'member' | 'store'>,
   host: Host | null,
   operator: OperatorParts,
 ): Promise<TcpTransport> {
@@ -63,7 +63,8 @@ export async function openTransport(
       : undefined,
     note: () => operator.admin?.board.note(),
     onNote: (peer, note) => operator.admin?.board.onNote(peer, note),
-    refusalOfNote: refusalOfReport,
+    refusalOfNote: (peer, note) =>
+      refusalOfReport(peer, note, member.dependencies.state.featureLevel),
     onPeerRefused: (refusal) => refused.onRefused(refusal),
     onStrangerRefused: (peer, host) => refused.onStrangerRefused(peer, host),
     onError: (err) =>

@@ -12,7 +12,7 @@ import { releases } from './releases.ts';
 const [tooOld, previous] = ['0.4.0', '0.5.0'].map(
   (wanted) => releases.find(({ version }) => version === wanted)!.commit,
 ) as [string, string];
-const way = 'upgrade to 0.5.0 first, or stop all members and upgrade them together';
+const upgradeSteps = 'upgrade to 0.5.0 first, or stop all members and upgrade them together';
 const slowly = { interval: 250 };
 
 async function statusOf({ raftwall }: Firewall): Promise<NodeStatus> {
@@ -38,7 +38,12 @@ async function restartWith(firewall: Firewall, commit: string | null): Promise<v
 }
 
 /** The status and the log of `firewall` name `other`, and give the way. */
-async function expectRefusal(cluster: Cluster, firewall: Firewall, other: Firewall): Promise<void> {
+async function expectRefusal(
+  cluster: Cluster,
+  firewall: Firewall,
+  other: Firewall,
+  way = upgradeSteps,
+): Promise<void> {
   await expect
     .poll(async () => (await statusOf(firewall)).health?.problems, slowly)
     .toContainEqual(
@@ -69,7 +74,9 @@ it('a member that is upgraded beside a MASTER of release 0.4.0 takes nothing, an
     await restartWith(fw2, null);
     await expectRefusal(cluster, fw2, fw1);
     await expectRefusal(cluster, fw1, fw2);
-    await expect(fw2.raftwall.command(['status', '--wait-ready', '10'])).rejects.toThrow(way);
+    await expect(fw2.raftwall.command(['status', '--wait-ready', '10'])).rejects.toThrow(
+      upgradeSteps,
+    );
     expect([fw1.holdsVirtualAddress, fw2.holdsVirtualAddress]).toEqual([true, false]);
     expect((await statusOf(fw1)).featureLevel).toBe(4);
     await sessions.mark();
@@ -83,6 +90,16 @@ it('a member that is upgraded beside a MASTER of release 0.4.0 takes nothing, an
       }
     }
     await expect.poll(async () => (await statusOf(fw1)).featureLevel).toBe(ownFeatureLevel);
+
+    // From here on, 0.5.0 would apply the log differently.
+    const master = cluster.holder!;
+    const standby = master === fw1 ? fw2 : fw1;
+    await restartWith(standby, previous);
+    await expectRefusal(cluster, master, standby, 'cannot be downgraded any more');
+    await expectRefusal(cluster, standby, master, 'cannot be downgraded any more');
+    await restartWith(standby, null);
+    await expectWhole(cluster, sessions);
+    expect(cluster.holder).toBe(master);
     await sessions.close();
   };
   await withCluster({ firewalls: 2 }, scenario, installTooOld);

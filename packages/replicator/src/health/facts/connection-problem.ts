@@ -2,7 +2,7 @@ import type { ConnectionFailure, PeerContact } from 'raft-ts';
 import { canonicalIp, splitZone } from '../../flows/address.ts';
 import type { Problem } from '../../views/health.ts';
 import { type HealthCode, problem } from '../registry/problems.ts';
-import { previousRelease, upgradeSteps } from '../registry/shared-remedies.ts';
+import { noDowngrade, upgradeSteps } from '../registry/shared-remedies.ts';
 import { plainText } from '../report.ts';
 
 /** Why this node cannot exchange messages with a member. */
@@ -48,8 +48,11 @@ export function connectionProblem(
   if (reachable) return null;
   const { failure = null, inboundHost = null } = contact ?? {};
   if (failure?.reason === 'feature-level') {
-    const text = `The release of ${id} is incompatible with this one, which needs ${previousRelease} or later: ${upgradeSteps}.`;
-    return found('member-refused', `incompatible release (${upgradeSteps})`, text, failure.reason);
+    const way = failure.message.includes(noDowngrade) ? noDowngrade : upgradeSteps;
+    // A release that is refused in the handshake has sent no version.
+    const release = / runs ([\d.]+),/.exec(failure.message)?.[1] ?? 'another release';
+    const text = `${id} runs ${release}, which is incompatible with this node: ${way}.`;
+    return found('member-refused', `incompatible release (${way})`, text, failure.reason);
   }
   const refusal = failure && refusalOf(failure);
   if (failure !== null && refusal !== null) {

@@ -126,11 +126,11 @@ export const memberKinds = {
     isSelfExplanatory: true,
     cause:
       'The two nodes differ in peers.tls or vrrp.groups, or the node at that address has another node.id than the member list gives. The handshake also fails if this node is not a member, if the data directory of one node was emptied or recovered, or if their releases are too far apart.',
-    remedy: `Correct the setting that the message names. If a firewall was removed, has lost its data, or has data from before a recovery, ${rejoin}.`,
+    remedy: `Correct the setting that the message names. If it names a release, follow operations/upgrade.md in the manual. If a firewall was removed, has lost its data, or has data from before a recovery, ${rejoin}.`,
     reasons: {
       'feature-level': {
         cause: 'A release forms a cluster only with the release before it and the one after it.',
-        remedy: `If the MASTER runs the older release, upgrade no further member to this one. Install ${previousRelease} on each member, and then upgrade again. If only the refused member is behind, install this release there.`,
+        remedy: `If only one member is behind and it is not the MASTER, upgrade it. Otherwise install ${previousRelease} on this node and then on all other members, and upgrade again from there. See operations/upgrade.md in the manual.`,
       },
     },
     isConnection: true,

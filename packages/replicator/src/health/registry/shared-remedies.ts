@@ -13,3 +13,5 @@ export const pairFailover =
 export const previousRelease = '0.5.0';
 
 export const upgradeSteps = `upgrade to ${previousRelease} first, or stop all members and upgrade them together`;
+
+export const noDowngrade = 'the cluster cannot be downgraded any more, so upgrade that member';
