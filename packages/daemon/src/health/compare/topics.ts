@@ -1,4 +1,4 @@
-import { formats, topic } from '@raftwall/replicator';
+import { formats, type Topic, topic } from '@raftwall/replicator';
 import { decodeProfile } from './profile.ts';
 
 export const memberProfile = topic<void, ReturnType<typeof decodeProfile>>(
@@ -8,4 +8,4 @@ export const memberProfile = topic<void, ReturnType<typeof decodeProfile>>(
 );
 
 /** A document of a `Listing`. The request is its digest alone. */
-export const listingDocument = topic('', formats.text, formats.text);
+export const listingDocument: Topic<string, string> = topic('', formats.text, formats.text);
