@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import {
   type Cluster,
@@ -7,6 +8,7 @@ import {
   seedFlows,
   waitFor,
 } from '../../src/index.ts';
+import { DROP_INVALID_INPUT } from '../../src/ruleset.ts';
 import { CHURN_SOURCE, churn } from '../support/churn.ts';
 import { SEEDED_SOURCE, seededCount } from '../support/flows.ts';
 import { metricOf } from '../support/metric.ts';
@@ -110,12 +112,19 @@ it('A1 A3 the active raftwalld is frozen and deposed: what it sends when it wake
 });
 
 it("sessions that open while the MASTER's raftwalld is dead go on when it is back, although the VIPs have left", async () => {
-  await withCluster({}, async (cluster) => {
+  await withCluster({ rules: { extra: [DROP_INVALID_INPUT] } }, async (cluster) => {
     const victim = cluster.holder!;
     await victim.killDaemon();
     const traffic = await cluster.openSessions({ sessions: 50 });
+    // The server repeats its lost replies after the move, to a MASTER that lacks their flows.
+    const dropReplies = (verb: string) =>
+      cluster.topology.hostA.exec('iptables', [verb, 'INPUT', '-p', 'tcp', '-j', 'DROP']);
+    await dropReplies('-A');
+    await sleep(500);
     await victim.keepalived.stop();
     await deposed(cluster, victim);
+    await sleep(1_000);
+    await dropReplies('-D');
     await traffic.mark();
     victim.startRaftwall();
     await traffic.assertSurvival();
