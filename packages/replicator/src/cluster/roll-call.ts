@@ -32,7 +32,7 @@ export class RollCall {
   }
 
   /**
-   * Calls the roll, unless this kernel vouches for the table by itself.
+   * Asks the members for their kernels, unless this kernel has been in sync.
    *
    * @returns log index behind which the members' kernels are known, 0 if that does not matter.
    * @throws {Error} If the call cannot be committed.
@@ -52,8 +52,8 @@ export class RollCall {
   }
 
   /**
-   * One that vouches for the table is enough. Who was in sync is waited for also if this node does not reach it: it may be in contact
-   * with the leader, and only a leader knows.
+   * One running kernel that has been in sync is enough. A follower also waits for an unreachable member that was in sync,
+   * because that member may still be connected to the leader.
    */
   #isComplete(): boolean {
     const { node, kernelIncarnation } = this.#options;

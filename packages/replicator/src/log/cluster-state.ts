@@ -186,9 +186,8 @@ export class ClusterState {
   }
 
   /**
-   * Whether any kernel that was ever in sync is known to live: without one, nobody vouches for the table (rule K9). What the
-   * activating node had committed of a kernel that it no longer has does not count, nor does a member that has not named
-   * its kernel since the roll call.
+   * Whether a kernel that has been in sync is known to be running. Without one, the table may be outdated (rule K9).
+   * An earlier kernel of the activating node does not count, nor does a member that has not announced its kernel since the roll call.
    */
   hasSyncedKernel(activating: {
     readonly node: string;
