@@ -34,6 +34,10 @@ async function syncCounts({ raftwall }: Firewall) {
 
 test('none replicates nothing, delayed only the flows that last, and neither counts as a fault', async (cluster) => {
   const [active, standby] = cluster.firewalls as [Firewall, Firewall];
+  // The active node takes the leadership 3 s after its start. For that moment there is no quorum, and so no coverage.
+  await expect
+    .poll(async () => (await active.raftwall.status()).role, { timeout: 15_000 })
+    .toBe('leader');
   const [none, delayed] = await Promise.all([open(cluster, NONE, 5), open(cluster, DELAYED, 0)]);
   await delayed.visit(100);
   await delayed.openIdle(1000, 10);
