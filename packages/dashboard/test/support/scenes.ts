@@ -37,7 +37,7 @@ function cluster(
   problems = [],
 ): NodeStatus {
   const { members, coverage } = wellStatus();
-  const version = '0.5.0';
+  const version = '0.6.0';
   const traffic = { forwards: true, packetsPerSecond: 48_200, tcpFlows: 40 };
   const all = [
     { ...members[0], version, traffic, paths: pathsOf({ isMaster: true }), ...master },
