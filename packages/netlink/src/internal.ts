@@ -3,10 +3,17 @@
 export { writeEvent } from './conntrack/event-encoder.ts';
 export { hasIpsecPolicies, listBaseChains, listLinks } from './host/inventory.ts';
 export { SELECTORS_MAX } from './queue/queue-ruleset.ts';
-export { ForwardingLookup } from './routing/forwarding-lookup.ts';
+export { AnswerSocket } from './routing/answer-socket.ts';
+export { canLookUp, ForwardingLookup } from './routing/forwarding-lookup.ts';
 export type { KernelRoute } from './routing/kernel-route.ts';
 export { NeighborSocket } from './routing/neighbor-socket.ts';
-export { readRoutingTables } from './routing/routing-tables.ts';
+export {
+  type KernelRule,
+  readNeighbors,
+  readNextHops,
+  readRoutes,
+  readRules,
+} from './routing/routing-tables.ts';
 export { countedElements } from './sets/element-counters.ts';
 export { freeBind } from './socket/free-bind.ts';
 export { MessageWriter } from './socket/message-writer.ts';

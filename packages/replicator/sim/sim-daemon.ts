@@ -256,7 +256,9 @@ export class SimDaemon {
         cacheSizes: host.plan.cacheSizes ?? defaultSetup.cacheSizes,
         random: () => entropy.next(),
       }),
-      ...(host.plan.paths && { openNetwork: () => host.paths.open() }),
+      ...(host.plan.paths && {
+        openNetwork: () => ({ network: host.paths.open(), store: host.paths.store() }),
+      }),
       portsOf: (group) => ports[options.groups.findIndex(({ name }) => name === group)]!,
       addresses: {
         current: () => host.addresses(),

@@ -1,5 +1,6 @@
 import type { NodeDependencies } from './log/node-context.ts';
 import type { Network } from './path-checks/network.ts';
+import type { TakeoverStore } from './path-checks/takeovers.ts';
 import type {
   Activity,
   AddressSource,
@@ -45,9 +46,11 @@ export interface ReplicatorDependencies extends NodeDependencies {
   /** Without it, no flows are restored after a boot. */
   readonly disk?: LocalDisk;
   /** Called once for each traffic group. Without it, interfaces and routes are not checked. */
-  readonly openNetwork?: () => Network;
+  readonly openNetwork?: (group: string) => { network: Network; store: TakeoverStore };
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
+  /** All that keepalived.conf has, as far as it is known. */
+  readonly declaredVips?: () => readonly string[];
   readonly errnoName: (errno: number) => string;
   /** The name of the program that has a netlink port id, if it still runs. */
   readonly programOf: (portId: number) => string | null;

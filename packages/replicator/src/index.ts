@@ -42,11 +42,15 @@ export type {
   Neighbor,
   Network,
   NetworkTables,
+  Probe,
+  Reply,
   Route,
   RouteQuery,
   RouteResult,
   TakeoverAdditions,
 } from './path-checks/network.ts';
+export { NetworkIndex } from './path-checks/network-index.ts';
+export type { TakeoverRecord, TakeoverStore } from './path-checks/takeovers.ts';
 export * from './ports.ts';
 export { policyOf } from './role/modes/policies.ts';
 export { TrackAge } from './role/rank.ts';

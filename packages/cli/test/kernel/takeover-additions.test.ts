@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readKeepalivedConf, takeoverAdditionsOf } from '@raftwall/keepalived/conf';
+import { readKeepalivedConf } from '@raftwall/keepalived/conf';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestNamespace } from '../../../netlink/test/support/namespace.ts';
 import { runKeepalived } from '../support/keepalived-dump.ts';
@@ -16,17 +15,15 @@ const routes = [
   'fd0b::/64 from fd0c::/64 dev eth0',
   '10.9.0.0/24 nexthop via 10.0.0.2 dev eth0 weight 1 nexthop via 10.0.0.3 dev eth0 weight 2',
 ].map((it, i) => `table ${i + 1} ${it}`);
-const rules = ['', 'no_track', 'protocol 12', 'protocol 12 no_track', 'protocol 18 no_track'].map(
-  (it, i) => `from 10.1.0.0/24 table 1 preference ${i + 1} ${it}`,
-);
+const rule = 'from 10.1.0.0/24 table 1 preference 1';
 
 const list = (keyword: string, ...lines: string[]): string =>
   `${keyword} {\n${lines.join('\n')}\n}`;
 const fileWith = (...lines: string[]): string =>
   join(directoryWith({ main: list('vrrp_instance A', ...lines) }), 'main');
-const additionsOf = (lines: string) => takeoverAdditionsOf(readKeepalivedConf(fileWith(lines)));
+const additionsOf = (lines: string) => readKeepalivedConf(fileWith(lines)).additions;
 
-it('predicts the routes and rules that the real keepalived adds', async () => {
+it('predicts the routes and the rule that the real keepalived adds', async () => {
   const namespace = new TestNamespace('additions');
   onTestFinished(() => namespace.dispose());
   namespace.run('ip link add eth0 up type veth peer name eth1');
@@ -39,7 +36,7 @@ it('predicts the routes and rules that the real keepalived adds', async () => {
       'vrrp_instance A',
       `${basics}\nvirtual_router_id 1\nadvert_int 0.02\nvirtual_ipaddress { 10.0.0.9 }`,
       list('virtual_routes', ...routes),
-      list('virtual_rules', ...rules),
+      list('virtual_rules', rule),
     ),
     // Its log line comes when A has added everything.
     list(
@@ -63,24 +60,15 @@ it('predicts the routes and rules that the real keepalived adds', async () => {
     expect.soft(additionsOf(list('virtual_routes', line)), line).toEqual({
       routes: added.filter(({ table }) => table === i + 1).map(({ prefix }) => prefix),
       hasRules: false,
-      isOpenEnded: false,
+      hasBackupScript: false,
+      isWhole: true,
     });
   }
-  for (const [i, line] of rules.entries()) {
-    const [{ protocol }] = shown(`rule show preference ${i + 1}`);
-    expect
-      .soft(additionsOf(list('virtual_rules', line)), line)
-      .toEqual({ routes: [], hasRules: true, isOpenEnded: protocol !== '18' });
-  }
-});
-
-it("conntrackd's primary-backup.sh adds nothing, unless the site has added a command", () => {
-  const stock = readFileSync('/usr/share/doc/conntrackd/examples/sync/primary-backup.sh', 'utf8');
-  const isOpenEnded = (script: string): boolean => {
-    const directory = directoryWith({ 'primary-backup.sh': script });
-    return additionsOf(`notify_master "${directory}/primary-backup.sh primary"`).isOpenEnded;
-  };
-  expect(isOpenEnded(stock)).toBe(false);
-  expect(isOpenEnded(`${stock.replace('/usr/sbin', '/opt')}\n# ours\n`)).toBe(false);
-  expect(isOpenEnded(stock.replace('primary)', '$&\nip route add default dev ppp0'))).toBe(true);
+  expect(shown('rule show preference 1')).toMatchObject([{ protocol: '18' }]);
+  expect(additionsOf(list('virtual_rules', rule))).toEqual({
+    routes: [],
+    hasRules: true,
+    hasBackupScript: false,
+    isWhole: true,
+  });
 });

@@ -5,6 +5,7 @@ export const stampName = 'last-sync';
 export const tenureName = 'tenure.json';
 export const savedFlowsName = 'saved-flows';
 export const eventsName = 'events';
+export const takeoversName = 'takeovers';
 export const ballastName = 'ballast';
 export const drainMarkerName = 'drained';
 export const abortMarkerName = 'trial-aborted';
@@ -37,12 +38,14 @@ export const stateNames: readonly string[] = [
   joinMarkerName,
   abortMarkerName,
   eventsName,
+  takeoversName,
   ballastName,
 ];
 
 /** A data directory that has none of these counts as empty. */
 export const memberStateNames: readonly string[] = stateNames.filter(
-  (name) => !sideFileNames.includes(name) && name !== eventsName && name !== ballastName,
+  (name) =>
+    !sideFileNames.includes(name) && ![eventsName, takeoversName, ballastName].includes(name),
 );
 
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */

@@ -1,63 +1,40 @@
-import { readFileSync } from 'node:fs';
-import { constants } from 'node:os';
 import { type AddressMonitor, AF_INET, AF_INET6 } from '@raftwall/netlink';
-import {
-  ForwardingLookup,
-  type KernelRoute,
-  NeighborSocket,
-  readRoutingTables,
-} from '@raftwall/netlink/internal';
-import {
-  type Link,
-  type Neighbor,
-  type Network,
-  type NetworkTables,
-  parseAddress,
-  type Route,
-  type RouteQuery,
-  type RouteResult,
-  type TakeoverAdditions,
+import { AnswerSocket, NeighborSocket } from '@raftwall/netlink/internal';
+import type {
+  Link,
+  Neighbor,
+  Network,
+  NetworkTables,
+  Probe,
+  Reply,
+  RouteQuery,
+  RouteResult,
+  TakeoverAdditions,
 } from '@raftwall/replicator';
+import { addressBytes } from './address-bytes.ts';
 import { HostLinks } from './host-links.ts';
+import { HostRoutes } from './host-routes.ts';
 
-/** Of /etc/iproute2/rt_protos. All others are routing daemons. */
-const RouteProtocol = {
-  unspecified: 0,
-  kernel: 2,
-  boot: 3,
-  static: 4,
-  ra: 9,
-  dhcp: 16,
-  keepalived: 18,
-} as const;
-const staticProtocols: readonly number[] = Object.values(RouteProtocol);
-/** Of each cache. */
-const entriesMax = 16_384;
-
-/** A neighbor that was probed. */
-interface Probed {
-  readonly mac: Uint8Array;
-  hasReplied: boolean;
-}
+/** The interfaces on which answered traffic is watched at one time. */
+const watchedMax = 16;
 
 /** The interfaces, neighbors and routes of this machine, for the path checks. */
 export class HostNetwork implements Network {
   readonly additions: () => TakeoverAdditions;
   readonly canProbe: boolean;
   readonly #monitor: AddressMonitor;
-  readonly #lookup = new ForwardingLookup();
+  readonly #routes = new HostRoutes(() => this.#links);
   /** By family. Each IPv6 packet passes the filter of its socket, so that is opened only when needed. */
   readonly #sockets = new Map<number, NeighborSocket>();
-  /** By `LINK ADDRESS`. */
-  readonly #probed = new Map<string, Probed>();
-  readonly #bytes = new Map<string, Uint8Array>();
+  /** By the interface's index. */
+  readonly #watched = new Map<number, AnswerSocket>();
   #known: { readonly version: number; readonly links: HostLinks } | null = null;
 
   constructor(monitor: AddressMonitor, additions: () => TakeoverAdditions) {
     this.#monitor = monitor;
     this.additions = additions;
     try {
-      this.#socketOf(AF_INET);
+      this.listen('0.0.0.0');
     } catch {
       // The status lists the interfaces as untested, and names CAP_NET_RAW.
     }
@@ -68,83 +45,68 @@ export class HostNetwork implements Network {
     return this.#links.all;
   }
 
-  /** Unlike netlink, this file needs no lock that a driver may hold. */
-  receivedPackets(): ReadonlyMap<string, number> {
-    const packets = new Map<string, number>();
-    const text = readFileSync('/proc/self/net/dev', 'utf8');
-    for (const [, name, count] of text.matchAll(/^ *([^\s:]+): *\d+ +(\d+).*/gm))
-      packets.set(name!, Number(count));
-    return packets;
-  }
-
-  /** A neighbor that has replied to the last probe gets a unicast, which no other host sees. */
-  probe({ link, address }: Neighbor, source: string): void {
-    const sender = this.#links.senders.get(`${link} ${source}`);
-    if (sender === undefined) return;
-    const probed = cached(this.#probed, `${link} ${address}`, () => ({
-      mac: new Uint8Array(6),
-      hasReplied: false,
-    }));
-    const neighbor = this.#bytesOf(address);
-    this.#socketOf(neighbor.length === 4 ? AF_INET : AF_INET6).send({
-      interfaceIndex: sender.interfaceIndex,
-      sourceMac: sender.sourceMac,
-      source: this.#bytesOf(source),
-      neighbor,
-      neighborMac: probed.hasReplied ? probed.mac : null,
+  probe({ link, address, source, mac, isForAll }: Probe): void {
+    const { senders, macs } = this.#links.byName.get(link) ?? {};
+    const [interfaceIndex, sourceMac] = [senders?.get(source), macs?.get(source)];
+    if (interfaceIndex === undefined || sourceMac === undefined) return;
+    this.#socketFor(address).send({
+      interfaceIndex,
+      sourceMac: macBytes(sourceMac),
+      source: addressBytes(source),
+      neighbor: addressBytes(address),
+      neighborMac: mac === null ? null : macBytes(mac),
+      isForAll,
     });
-    probed.hasReplied = false;
   }
 
-  replies(): Neighbor[] {
+  listen(address: string): void {
+    this.#socketFor(address);
+  }
+
+  replies(): Reply[] {
     const { byIndex } = this.#links;
-    const replies: Neighbor[] = [];
+    const replies: Reply[] = [];
+    const add = (interfaceIndex: number, address: string, mac: string | null): void => {
+      replies.push({ link: byIndex.get(interfaceIndex)?.name ?? '', address, mac });
+    };
     for (const socket of this.#sockets.values()) {
-      socket.receive((interfaceIndex, address, mac) => {
-        const link = byIndex.get(interfaceIndex)?.name ?? '';
-        const probed = this.#probed.get(`${link} ${address}`);
-        if (probed === undefined) return;
-        probed.mac.set(mac);
-        probed.hasReplied = true;
-        replies.push({ link, address });
+      socket.receive({
+        onReply: (index, address, mac) => add(index, address, macText(mac)),
+        onRequest: (index, address) => add(index, address, null),
       });
     }
     return replies;
   }
 
-  route(query: RouteQuery): RouteResult {
-    const found = this.#lookup.routeOf({
-      source: this.#bytesOf(query.source),
-      destination: this.#bytesOf(query.destination),
-      interfaceIndex: this.#links.byName.get(query.link ?? '')?.index ?? 0,
-      mark: query.mark,
-      protocol: query.protocol,
-      sourcePort: query.sourcePort,
-      destinationPort: query.destinationPort,
+  answers(links: readonly string[]): Neighbor[] {
+    const { byName, byIndex } = this.#links;
+    const indexes = new Set(links.flatMap((it) => byName.get(it)?.indexes ?? []));
+    const wanted = this.canProbe ? [...indexes].slice(0, watchedMax) : [];
+    for (const [index, socket] of this.#watched) {
+      if (wanted.includes(index)) continue;
+      socket.close();
+      this.#watched.delete(index);
+    }
+    return wanted.flatMap((index) => {
+      const socket = this.#watched.get(index) ?? new AnswerSocket(index);
+      this.#watched.set(index, socket);
+      return [...socket.receive()].map((address) => ({ link: byIndex.get(index)!.name, address }));
     });
-    if (typeof found === 'number')
-      return found === constants.errno.ENETUNREACH ? 'no-route' : 'refused';
-    return found === null ? 'unknown' : this.#resultOf(found);
   }
 
-  async readTables(): Promise<NetworkTables> {
-    const { routes, isPartial, rules, neighbors } = await readRoutingTables();
-    const { byIndex } = this.#links;
-    return {
-      routes: routes.map((it) => this.#resultOf(it)).filter((it) => typeof it === 'object'),
-      isPartial,
-      rules: rules.map((it) => ({ ...it, isVirtual: it.protocol === RouteProtocol.keepalived })),
-      neighbors: neighbors.flatMap(({ interfaceIndex, address }) => {
-        const link = byIndex.get(interfaceIndex);
-        return link ? { link: link.name, address } : [];
-      }),
-    };
+  route(query: RouteQuery): RouteResult {
+    return this.#routes.route(query);
+  }
+
+  readTables(): Promise<NetworkTables> {
+    return this.#routes.readTables();
   }
 
   close(): void {
-    this.#lookup.close();
-    for (const socket of this.#sockets.values()) socket.close();
+    this.#routes.close();
+    for (const socket of [...this.#sockets.values(), ...this.#watched.values()]) socket.close();
     this.#sockets.clear();
+    this.#watched.clear();
   }
 
   get #links(): HostLinks {
@@ -154,47 +116,18 @@ export class HostNetwork implements Network {
     return this.#known.links;
   }
 
-  #socketOf(family: number): NeighborSocket {
-    return cached(this.#sockets, family, () => new NeighborSocket(family));
-  }
-
-  #bytesOf(address: string): Uint8Array {
-    return cached(this.#bytes, address, () => {
-      const { family, bytes } = parseAddress(address);
-      return family === AF_INET ? bytes.slice(0, 4) : bytes;
-    });
-  }
-
-  #resultOf({ network, table, protocol, hops, mtu }: KernelRoute): RouteResult {
-    const { byIndex } = this.#links;
-    if (hops.length === 0 || !hops.every((it) => byIndex.has(it.interfaceIndex))) return 'unknown';
-    const usable = hops
-      .map(({ interfaceIndex, gateway }) => ({ link: byIndex.get(interfaceIndex)!, gateway }))
-      .filter(({ link }) => link.isUp);
-    if (usable.length === 0) return 'no-route';
-    return {
-      network,
-      table,
-      origin: originOf(protocol),
-      hops: usable.map(({ link, gateway }) => ({ link: link.name, gateway })),
-      mtu: usable.reduce(
-        (least, { link }) => Math.min(least, link.mtu),
-        mtu || Number.POSITIVE_INFINITY,
-      ),
-    };
+  #socketFor(address: string): NeighborSocket {
+    const family = address.includes(':') ? AF_INET6 : AF_INET;
+    const socket = this.#sockets.get(family) ?? new NeighborSocket(family);
+    this.#sockets.set(family, socket);
+    return socket;
   }
 }
 
-function originOf(protocol: number): Route['origin'] {
-  if (protocol === RouteProtocol.kernel) return 'connected';
-  return staticProtocols.includes(protocol) ? 'static' : 'dynamic';
+function macBytes(mac: string): Uint8Array {
+  return Buffer.from(mac.replaceAll(':', ''), 'hex');
 }
 
-function cached<Key, Value>(cache: Map<Key, Value>, key: Key, make: () => Value): Value {
-  const known = cache.get(key);
-  if (known !== undefined) return known;
-  if (cache.size >= entriesMax) cache.clear();
-  const value = make();
-  cache.set(key, value);
-  return value;
+function macText(mac: Buffer): string {
+  return mac.toString('hex').replace(/..(?!$)/g, '$&:');
 }

@@ -7,6 +7,7 @@ import { programOf } from '../kernel/port-owner.ts';
 import { replicatorOptions, witnessOptions } from '../part-options.ts';
 import { additionsReader } from '../path-checks/additions.ts';
 import { HostNetwork } from '../path-checks/host-network.ts';
+import { openTakeoverStore } from '../path-checks/takeover-store.ts';
 import type { SharedState } from '../settings/shared-state.ts';
 import { VERSION } from '../version.ts';
 import type { Storage } from './storage.ts';
@@ -52,8 +53,14 @@ export function makeReplicator(
     joinBar: () => wiring.joinGate.reason,
     onSets: (...applied) => later.shared()?.sets.onApplied(...applied),
     addresses: host.addresses,
-    openNetwork: () =>
-      new HostNetwork(host.addresses.monitor, additionsReader(wiring.config(), host.vrrp)),
+    declaredVips: () => host.vrrp.vips()?.map(({ address }) => address) ?? [],
+    openNetwork: (group) => ({
+      network: new HostNetwork(
+        host.addresses.monitor,
+        additionsReader(wiring.config(), group, host.vrrp),
+      ),
+      store: openTakeoverStore(wiring.config().node.dataDir, group, wiring.logger),
+    }),
     portsOf: (group) => host.vrrp.portsOf(group),
     clock: wiring.clock,
     logger: wiring.logger,

@@ -39,7 +39,6 @@ export interface KeepalivedConf {
   readonly hasScriptSecurity?: boolean;
   /** `vrrp_rt_priority` */
   readonly isRealtime?: boolean;
-  /** Without those of a program that reads a notify FIFO. `takeoverAdditionsOf` has all. */
   readonly additions?: TakeoverAdditions;
   readonly remarks: readonly Remark[];
 }
@@ -226,15 +225,6 @@ function withoutSharedMembers(groups: Iterable<SyncGroup>, values: Values): read
     });
     return { ...group, members };
   });
-}
-
-/** The routes and ip rules that this firewall gets when it becomes MASTER. */
-export function takeoverAdditionsOf(conf: KeepalivedConf): TakeoverAdditions {
-  const { additions = additionsIn([]), fifos, trackFiles } = conf;
-  // Where raftwalld has its track file and liveness script, one FIFO is its own. In a trial it has none of the three.
-  const isLive = trackFiles.some(({ file }) => scriptsReading(conf, file).length > 0);
-  const hasForeignFifo = fifos.length > (isLive ? 1 : 0);
-  return hasForeignFifo ? { ...additions, isOpenEnded: true } : additions;
 }
 
 /** The scripts that have `file` as an argument, or as a word of a shell command. */

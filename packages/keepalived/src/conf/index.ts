@@ -8,7 +8,6 @@ export {
   readKeepalivedSource,
   type SyncGroup,
   scriptsReading,
-  takeoverAdditionsOf,
 } from './conf.ts';
 export { OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
 export { isOutdatedScript, livenessScriptOf, opensTrackFile } from './liveness.ts';

@@ -31,6 +31,12 @@ interface ForwardedPacket {
   readonly destinationPort: number;
 }
 
+/** Whether the kernel takes that protocol in a lookup. It refuses any other, so a lookup cannot match an ip rule for ESP or GRE. */
+export function canLookUp(protocol: number, destination: Uint8Array): boolean {
+  const icmp = destination.length === 4 ? Protocol.icmp : Protocol.icmpv6;
+  return protocol === Protocol.tcp || protocol === Protocol.udp || protocol === icmp;
+}
+
 /** As `ip route get fibmatch DESTINATION from SOURCE iif INTERFACE`. The kernel takes no lock for it. */
 export class ForwardingLookup {
   readonly #socket = new NetlinkSocket({ protocol: NETLINK_ROUTE });
@@ -69,9 +75,8 @@ export class ForwardingLookup {
       writer.attributeBytes(RouteAttribute.source, source, source.length);
       this.#writeInteger(RouteAttribute.inInterface, interfaceIndex);
     }
-    // The kernel refuses the ports of other protocols.
+    if (canLookUp(protocol, destination)) writer.attributeU8(RouteAttribute.protocol, protocol);
     if (protocol === Protocol.tcp || protocol === Protocol.udp) {
-      writer.attributeU8(RouteAttribute.protocol, protocol);
       writer.attributeU16(RouteAttribute.sourcePort, packet.sourcePort);
       writer.attributeU16(RouteAttribute.destinationPort, packet.destinationPort);
     }

@@ -18,13 +18,14 @@ export const RouteAttribute = {
   protocol: 27,
   sourcePort: 28,
   destinationPort: 29,
+  nextHopId: 30,
 } as const;
 const RTAX_MTU = 2;
-const RTN_UNICAST = 1;
+export const RTN_UNICAST = 1;
 const RTM_F_CLONED = 0x200;
 const NEXT_HOP_BYTES = 8;
 
-interface KernelHop {
+export interface KernelHop {
   readonly interfaceIndex: number;
   readonly gateway: string | null;
 }
@@ -35,13 +36,19 @@ export interface KernelRoute {
   readonly table: number;
   /** Who has added it, as in /etc/iproute2/rt_protos. */
   readonly protocol: number;
+  /** With the sysctl `nexthop_compat_mode` off, a route that uses `ip nexthop` has none, but only the id. */
   readonly hops: readonly KernelHop[];
+  readonly nextHopId: number;
   /** 0 if it has that of its interface. */
   readonly mtu: number;
 }
 
 /** By type: where the value of each attribute between two offsets begins. */
-function attributeOffsets(bytes: Buffer, start: number, end: number): (number | undefined)[] {
+export function attributeOffsets(
+  bytes: Buffer,
+  start: number,
+  end: number,
+): (number | undefined)[] {
   const offsets: number[] = [];
   for (let at = start; at + 4 <= end; ) {
     const length = bytes.readUInt16LE(at);
@@ -84,11 +91,12 @@ export function decodeRoute(message: Buffer): KernelRoute | null {
     table: integerAt(message, offsets[RouteAttribute.table]),
     protocol: message[header + 5]!,
     hops: hopsOf(message, family, offsets),
+    nextHopId: integerAt(message, offsets[RouteAttribute.nextHopId]),
     mtu: integerAt(message, metrics[RTAX_MTU]),
   };
 }
 
-function endOf(bytes: Buffer, valueAt: number): number {
+export function endOf(bytes: Buffer, valueAt: number): number {
   return valueAt - 4 + bytes.readUInt16LE(valueAt - 4);
 }
 

@@ -1,18 +1,21 @@
 import { AF_INET, AF_INET6, Protocol } from '../constants.ts';
+import type { Pattern } from './packet-socket.ts';
 
 /** ARP (RFC 826) or neighbor discovery (RFC 4861). Offsets count from the end of the Ethernet header. */
 export interface NeighborProtocol {
   readonly family: number;
   readonly etherType: number;
-  /** The bytes that a reply has, by offset. */
-  readonly replyBytes: readonly (readonly [offset: number, value: number])[];
+  readonly replyBytes: Pattern;
   /** Where a reply has the neighbor's address, and where that ends. */
   readonly addressAt: number;
   readonly replyLength: number;
+  readonly requestBytes: Pattern;
+  /** Where a request has the neighbor's address. */
+  readonly targetAt: number;
+  readonly requestLength: number;
   /** The MAC address of a request to a neighbor whose own is unknown. */
   groupOf(neighbor: Uint8Array): Uint8Array;
-  /** Writes a request. @returns its length */
-  write(packet: Buffer, request: NeighborRequest): number;
+  write(packet: Buffer, request: NeighborRequest): void;
 }
 
 export interface NeighborRequest {
@@ -23,13 +26,15 @@ export interface NeighborRequest {
   readonly neighbor: Uint8Array;
   /** With it, the request is a unicast. */
   readonly neighborMac: Uint8Array | null;
+  /** Without `neighborMac`, a solicitation goes to every machine too, and not only to its multicast group. */
+  readonly isForAll: boolean;
 }
 
 /** Ethernet, IPv4, their lengths, and the operation. */
 const arpRequestHeader = Uint8Array.of(0, 1, 8, 0, 6, 4, 0, 1);
+const ARP_REQUEST = 1;
 const ARP_REPLY = 2;
-const ARP_BYTES = 28;
-const broadcast = new Uint8Array(6).fill(0xff);
+export const broadcast = new Uint8Array(6).fill(0xff);
 
 export const arp: NeighborProtocol = {
   family: AF_INET,
@@ -37,6 +42,9 @@ export const arp: NeighborProtocol = {
   replyBytes: [[7, ARP_REPLY]],
   addressAt: 14,
   replyLength: 18,
+  requestBytes: [[7, ARP_REQUEST]],
+  targetAt: 24,
+  requestLength: 28,
   groupOf: () => broadcast,
   write(packet, { sourceMac, source, neighbor }) {
     packet.set(arpRequestHeader);
@@ -44,7 +52,6 @@ export const arp: NeighborProtocol = {
     packet.set(source, 14);
     packet.writeUIntBE(0, 18, 6);
     packet.set(neighbor, 24);
-    return ARP_BYTES;
   },
 };
 
@@ -67,9 +74,14 @@ export const neighborDiscovery: NeighborProtocol = {
   ],
   addressAt: 48,
   replyLength: 64,
+  requestBytes: [
+    [6, Protocol.icmpv6],
+    [IPV6_HEADER_BYTES, NEIGHBOR_SOLICITATION],
+  ],
+  targetAt: 48,
+  requestLength: IPV6_HEADER_BYTES + SOLICITATION_BYTES,
   groupOf: (neighbor) => Uint8Array.of(0x33, 0x33, 0xff, ...neighbor.subarray(13)),
   write(packet, { sourceMac, source, neighbor, neighborMac }) {
-    const length = IPV6_HEADER_BYTES + SOLICITATION_BYTES;
     packet.set(ipv6Header);
     packet.set(source, 8);
     packet.set(neighbor, 24);
@@ -80,9 +92,8 @@ export const neighborDiscovery: NeighborProtocol = {
     packet.set(sourceMac, 66);
     // The checksum covers both addresses, the length and the protocol too.
     let sum = SOLICITATION_BYTES + Protocol.icmpv6;
-    for (let at = 8; at < length; at += 2) sum += packet.readUInt16BE(at);
+    for (let at = 8; at < this.requestLength; at += 2) sum += packet.readUInt16BE(at);
     while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
     packet.writeUInt16BE(~sum & 0xffff, IPV6_HEADER_BYTES + 2);
-    return length;
   },
 };

@@ -1,30 +1,26 @@
 import { AF_INET, AF_INET6 } from '../constants.ts';
 import { RTM_GETROUTE } from '../host/route-message.ts';
-import { nativeBytes, receiveInBackground, sendInBackground } from '../socket/libc.ts';
-import { MessageWriter } from '../socket/message-writer.ts';
-import {
-  MESSAGE_HEADER_BYTES,
-  NETLINK_ROUTE,
-  NLM_F_DUMP,
-  NLM_F_REQUEST,
-  NLMSG_DONE,
-  NLMSG_ERROR,
-} from '../socket/netlink-protocol.ts';
-import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { messagesOf } from '../socket/nfnetlink.ts';
+import { MESSAGE_HEADER_BYTES } from '../socket/netlink-protocol.ts';
+import { type Dump, type DumpRequest, dump } from './dump.ts';
 import {
   addressAt,
+  attributeOffsets,
   bodyOffsets,
   decodeRoute,
+  endOf,
   FAMILY_HEADER_BYTES,
   integerAt,
+  type KernelHop,
   type KernelRoute,
+  RTN_UNICAST,
 } from './kernel-route.ts';
 
-// linux/rtnetlink.h, fib_rules.h and neighbour.h.
+// linux/rtnetlink.h, fib_rules.h, neighbour.h and nexthop.h.
 const RTM_GETNEIGH = 30;
 const RTM_GETRULE = 34;
+const RTM_GETNEXTHOP = 106;
 const RTPROT_KERNEL = 2;
+const ROUTE_TYPE_AT = 7;
 const RuleAttribute = {
   to: 1,
   from: 2,
@@ -32,25 +28,31 @@ const RuleAttribute = {
   table: 15,
   markMask: 16,
   protocol: 21,
+  ipProtocol: 22,
   sourcePorts: 23,
   destinationPorts: 24,
 } as const;
 const NDA_DST = 1;
 const NUD_REACHABLE = 0x02;
 const NUD_DELAY = 0x08;
-const PAGE_BYTES = 32 * 1024;
-/** Of one dump. Blackhole routes and stale neighbors are skipped, and there may be very many. */
-const pagesMax = 64;
+const NextHopAttribute = { id: 1, group: 2, outInterface: 5, gateway: 6 } as const;
+const NEXT_HOP_HEADER_BYTES = 8;
+const GROUP_MEMBER_BYTES = 8;
 
 /** In each family. A full BGP table is never read. */
-const entriesMax = { routes: 2_048, rules: 256, neighbors: 4_096 } as const;
+const entriesMax = { routes: 2_048, rules: 256, neighbors: 4_096, nextHops: 4_096 } as const;
 
-interface KernelRule {
-  readonly networks: readonly string[];
+export interface KernelRule {
+  /** As ADDRESS/LENGTH. The length is 0 if it matches any. */
+  readonly from: string;
+  readonly to: string;
+  /** 0 if it matches any. */
+  readonly ipProtocol: number;
   readonly portRanges: readonly (readonly [number, number])[];
   readonly mark: number;
   readonly markMask: number;
   readonly table: number;
+  /** Who has added it, as in /etc/iproute2/rt_protos. */
   readonly protocol: number;
 }
 
@@ -59,60 +61,45 @@ interface KernelNeighbor {
   readonly address: string;
 }
 
-interface RoutingTables {
-  readonly routes: KernelRoute[];
-  /** The kernel has more routes. */
-  isPartial: boolean;
-  /** Without the kernel's own. */
-  readonly rules: KernelRule[];
-  /** Those that are in use. */
-  readonly neighbors: KernelNeighbor[];
+/** The unicast routes of all tables. The kernel skips the others, so a long list of blackholes hides none. */
+export function readRoutes(): Promise<Dump<KernelRoute>> {
+  const request = { type: RTM_GETROUTE, decode: decodeRoute, entriesMax: entriesMax.routes };
+  return dumpFamilies(request, RTN_UNICAST);
 }
 
-/** Reads on threads of the pool, because a dump may wait for the lock that a driver holds while it resets a link. @throws {NetlinkError} */
-export async function readRoutingTables(): Promise<RoutingTables> {
-  const tables: RoutingTables = { routes: [], isPartial: false, rules: [], neighbors: [] };
-  const page = Buffer.from(nativeBytes(PAGE_BYTES).buffer);
-  for (const family of [AF_INET, AF_INET6]) {
-    const routes = await dump({ type: RTM_GETROUTE, family, page }, decodeRoute, entriesMax.routes);
-    tables.routes.push(...routes);
-    tables.isPartial ||= routes.length >= entriesMax.routes;
-    tables.rules.push(
-      ...(await dump({ type: RTM_GETRULE, family, page }, decodeRule, entriesMax.rules)),
-    );
-    tables.neighbors.push(
-      ...(await dump({ type: RTM_GETNEIGH, family, page }, decodeNeighbor, entriesMax.neighbors)),
-    );
-  }
-  return tables;
+/** In their order, without the kernel's own. */
+export function readRules(): Promise<Dump<KernelRule>> {
+  return dumpFamilies({ type: RTM_GETRULE, decode: decodeRule, entriesMax: entriesMax.rules });
 }
 
-/** A kernel without IPv6 or without ip rules refuses, which gives an empty list. */
-async function dump<Entry>(
-  { type, family, page }: { readonly type: number; readonly family: number; readonly page: Buffer },
-  decode: (message: Buffer) => Entry | null,
-  max: number,
-): Promise<Entry[]> {
-  const writer = new MessageWriter(0);
-  writer.begin(type, NLM_F_REQUEST | NLM_F_DUMP, 0);
-  for (let at = 0; at < FAMILY_HEADER_BYTES; at += 1) writer.u8(at === 0 ? family : 0);
-  writer.end();
-  const entries: Entry[] = [];
-  // Only closing its socket ends a dump early.
-  const socket = new NetlinkSocket({ protocol: NETLINK_ROUTE, receiveTimeoutMs: 1_000 });
-  try {
-    await sendInBackground(socket.fd, writer.bytes, writer.length);
-    for (let pages = 0; pages < pagesMax && entries.length < max; pages += 1) {
-      for (const message of messagesOf(page, await receiveInBackground(socket.fd, page))) {
-        if ([NLMSG_DONE, NLMSG_ERROR].includes(message.readUInt16LE(4))) return entries;
-        const entry = message[MESSAGE_HEADER_BYTES] === family ? decode(message) : null;
-        if (entry !== null) entries.push(entry);
-      }
-    }
-    return entries.slice(0, max);
-  } finally {
-    socket.close();
-  }
+/** Those that are in use. */
+export function readNeighbors(): Promise<Dump<KernelNeighbor>> {
+  const request = { type: RTM_GETNEIGH, decode: decodeNeighbor, entriesMax: entriesMax.neighbors };
+  return dumpFamilies(request);
+}
+
+/** The objects of `ip nexthop` by their ids, with the groups resolved. */
+export async function readNextHops(): Promise<ReadonlyMap<number, readonly KernelHop[]>> {
+  const { entries } = await dump({
+    type: RTM_GETNEXTHOP,
+    header: new Array<number>(NEXT_HOP_HEADER_BYTES).fill(0),
+    decode: decodeNextHop,
+    entriesMax: entriesMax.nextHops,
+  });
+  const single = new Map(entries.map(({ id, hop }) => [id, hop]));
+  return new Map(
+    entries.map(({ id, members }) => [id, members.flatMap((it) => single.get(it) ?? [])]),
+  );
+}
+
+async function dumpFamilies<Entry>(
+  request: Omit<DumpRequest<Entry>, 'header'>,
+  routeType = 0,
+): Promise<Dump<Entry>> {
+  const header = new Array<number>(FAMILY_HEADER_BYTES).fill(0).with(ROUTE_TYPE_AT, routeType);
+  const ipv4 = await dump({ ...request, header: header.with(0, AF_INET) });
+  const ipv6 = await dump({ ...request, header: header.with(0, AF_INET6) });
+  return { entries: [...ipv4.entries, ...ipv6.entries], isWhole: ipv4.isWhole && ipv6.isWhole };
 }
 
 function decodeRule(message: Buffer): KernelRule | null {
@@ -120,10 +107,10 @@ function decodeRule(message: Buffer): KernelRule | null {
   const offsets = bodyOffsets(message);
   const protocol = message[offsets[RuleAttribute.protocol] ?? -1] ?? 0;
   if (protocol === RTPROT_KERNEL) return null;
-  const networkOf = (type: number, bits = 0): string[] =>
-    bits === 0 ? [] : [`${addressAt(message, family, offsets[type])}/${bits}`];
   return {
-    networks: [...networkOf(RuleAttribute.from, fromBits), ...networkOf(RuleAttribute.to, toBits)],
+    from: `${addressAt(message, family, offsets[RuleAttribute.from])}/${fromBits}`,
+    to: `${addressAt(message, family, offsets[RuleAttribute.to])}/${toBits}`,
+    ipProtocol: message[offsets[RuleAttribute.ipProtocol] ?? -1] ?? 0,
     portRanges: [offsets[RuleAttribute.sourcePorts], offsets[RuleAttribute.destinationPorts]]
       .filter((at) => at !== undefined)
       .map((at) => [message.readUInt16LE(at), message.readUInt16LE(at + 2)]),
@@ -141,4 +128,23 @@ function decodeNeighbor(message: Buffer): KernelNeighbor | null {
     interfaceIndex: message.readUInt32LE(MESSAGE_HEADER_BYTES + 4),
     address: addressAt(message, message[MESSAGE_HEADER_BYTES]!, bodyOffsets(message)[NDA_DST]),
   };
+}
+
+/** One that is no group has itself as its only member. A group or a blackhole has no hop. */
+function decodeNextHop(message: Buffer): { id: number; hop: KernelHop | null; members: number[] } {
+  const start = MESSAGE_HEADER_BYTES + NEXT_HOP_HEADER_BYTES;
+  const offsets = attributeOffsets(message, start, message.length);
+  const id = integerAt(message, offsets[NextHopAttribute.id]);
+  const groupAt = offsets[NextHopAttribute.group];
+  if (groupAt !== undefined) {
+    const members: number[] = [];
+    for (let at = groupAt; at < endOf(message, groupAt); at += GROUP_MEMBER_BYTES)
+      members.push(message.readUInt32LE(at));
+    return { id, hop: null, members };
+  }
+  const interfaceIndex = integerAt(message, offsets[NextHopAttribute.outInterface]);
+  const gatewayAt = offsets[NextHopAttribute.gateway];
+  const family = message[MESSAGE_HEADER_BYTES]!;
+  const gateway = gatewayAt === undefined ? null : addressAt(message, family, gatewayAt);
+  return { id, hop: interfaceIndex === 0 ? null : { interfaceIndex, gateway }, members: [id] };
 }

@@ -130,6 +130,11 @@ export function receiveInBackground(fd: number, data: NativeBytes): Promise<numb
   });
 }
 
+/** The same for `libc.close`, whose result nobody awaits. */
+export function closeInBackground(fd: number): void {
+  (libc.close as KoffiFunc<typeof libc.close>).async(fd, () => undefined);
+}
+
 /** Where bytes lie in memory; valid as long as they are reachable from JavaScript. */
 export function addressOf(bytes: NativeBytes): number {
   return move(bytes, bytes, 0);

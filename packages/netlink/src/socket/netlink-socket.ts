@@ -20,6 +20,7 @@ const SO_NETNS_COOKIE = 71;
 const NETLINK_ADD_MEMBERSHIP = 1;
 const NETLINK_CAP_ACK = 10;
 const NETLINK_EXT_ACK = 11;
+const NETLINK_GET_STRICT_CHK = 12;
 export const MSG_DONTWAIT = 0x40;
 const SOCKADDR_BYTES = 12;
 
@@ -42,6 +43,8 @@ export interface NetlinkSocketOptions {
   readonly capAcknowledge?: boolean;
   /** Answers carry the kernel's error text (NETLINK_EXT_ACK); default false. */
   readonly extendedAcknowledge?: boolean;
+  /** The kernel filters a dump by the fields of its request (NETLINK_GET_STRICT_CHK); default false. */
+  readonly filtersDumps?: boolean;
 }
 
 /**
@@ -144,6 +147,9 @@ export class NetlinkSocket {
     }
     if (options.extendedAcknowledge) {
       this.#setInteger('NETLINK_EXT_ACK', SOL_NETLINK, NETLINK_EXT_ACK, 1);
+    }
+    if (options.filtersDumps) {
+      this.#setInteger('NETLINK_GET_STRICT_CHK', SOL_NETLINK, NETLINK_GET_STRICT_CHK, 1);
     }
     if (options.filter) attachFilter(this.fd, options.filter);
   }

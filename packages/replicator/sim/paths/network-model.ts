@@ -3,10 +3,13 @@ import type {
   Neighbor,
   Network,
   NetworkTables,
+  Probe,
+  Reply,
   Route,
   TakeoverAdditions,
 } from '../../src/path-checks/network.ts';
-import { NetworkIndex } from '../../src/path-checks/network-index.ts';
+import { hostOf, NetworkIndex } from '../../src/path-checks/network-index.ts';
+import type { TakeoverRecord, TakeoverStore } from '../../src/path-checks/takeovers.ts';
 import { numberOf, vipOf } from '../site-plan.ts';
 import type { World } from '../world.ts';
 import {
@@ -20,9 +23,11 @@ import {
 
 const additions: TakeoverAdditions = {
   vips: new Map([[vipOf(0), 'wan']]),
+  groupVips: [vipOf(0)],
   routes: [],
   hasRules: false,
-  isOpenEnded: false,
+  hasBackupScript: false,
+  isWhole: true,
 };
 
 interface Firewall {
@@ -32,7 +37,7 @@ interface Firewall {
   readonly instances: readonly { readonly hasVip: boolean }[];
 }
 
-/** One firewall's ports, routes and packet counters. */
+/** One firewall's ports and routes. */
 export class NetworkModel {
   readonly ports: Readonly<Record<LinkName, Port>>;
   hasDefaultRoute = true;
@@ -41,12 +46,13 @@ export class NetworkModel {
   reads = 0;
   readonly #firewall: Firewall;
   readonly #segments: Segments;
-  readonly #packets = new Map<string, number>();
-  #countedAtMs = 0;
+  #record: TakeoverRecord | null = null;
 
   constructor(firewall: Firewall, segments: Segments) {
     const port = (prefix: string): Port => ({
       address: prefix + numberOf(firewall.id),
+      mac: `mac of ${prefix}${numberOf(firewall.id)}`,
+      onRequest: () => {},
       hasPower: () => firewall.hasPower,
       isBlocked: false,
       isIsolated: false,
@@ -70,15 +76,25 @@ export class NetworkModel {
     return linkNames.some((name) => areConnected(this.ports[name], other.ports[name]));
   }
 
+  store(): TakeoverStore {
+    const write = (record: TakeoverRecord): void => {
+      this.#record = record;
+    };
+    return { record: this.#record, write };
+  }
+
   open(): Network {
-    const replies: Neighbor[] = [];
+    const replies: Reply[] = [];
+    for (const link of linkNames)
+      this.ports[link].onRequest = (address) => replies.push({ link, address, mac: null });
     const [asBackup, asMaster] = [this.#links([]), this.#links([`${vipOf(0)}/26`])];
     return {
       canProbe: true,
       links: () => (this.#hasVip ? asMaster : asBackup),
       additions: () => additions,
-      receivedPackets: () => this.#countPackets(),
-      probe: (neighbor, source) => this.#probe(neighbor, source, replies),
+      probe: (probe) => this.#probe(probe, replies),
+      listen: () => {},
+      answers: (links) => links.flatMap((it) => this.#answers(it as LinkName)),
       replies: () => {
         this.reads += 1;
         return replies.splice(0);
@@ -96,11 +112,17 @@ export class NetworkModel {
   }
 
   #links(vips: readonly string[]): Link[] {
+    const link = (name: LinkName, addresses: readonly string[]): Link => ({
+      name,
+      port: name,
+      hasNeighbors: true,
+      isTunnel: false,
+      isUp: true,
+      addresses,
+      macs: new Map(addresses.map((it) => [hostOf(it), this.ports[name].mac])),
+    });
     const { lan, wan } = this.ports;
-    return [
-      { name: 'lan', kind: 'ethernet', isUp: true, addresses: [`${lan.address}/24`] },
-      { name: 'wan', kind: 'ethernet', isUp: true, addresses: [`${wan.address}/26`, ...vips] },
-    ];
+    return [link('lan', [`${lan.address}/24`]), link('wan', [`${wan.address}/26`, ...vips])];
   }
 
   #routes(): Route[] {
@@ -124,29 +146,27 @@ export class NetworkModel {
     return { routes: this.#routes(), isPartial: false, rules: [], neighbors };
   }
 
-  #countPackets(): ReadonlyMap<string, number> {
-    const { nowMs } = this.#firewall.world;
-    const seconds = (nowMs - this.#countedAtMs) / 1_000;
-    this.#countedAtMs = nowMs;
-    for (const name of linkNames) {
-      const { stations, packetRate } = this.#segments[name];
-      const isQuiet = this.ports[name].isBlocked || stations.every((it) => it.isSilent);
-      const packets = isQuiet ? 0 : Math.round(packetRate * seconds);
-      this.#packets.set(name, (this.#packets.get(name) ?? 0) + packets);
-    }
-    return this.#packets;
+  #answers(link: LinkName): Neighbor[] {
+    const { stations, hasTraffic } = this.#segments[link];
+    const flows = hasTraffic && this.#hasVip && this.canForward;
+    return stations.filter((it) => flows && !it.isSilent).map(({ address }) => ({ link, address }));
   }
 
-  #probe(neighbor: Neighbor, source: string, replies: Neighbor[]): void {
+  #probe({ link, address, source, mac }: Probe, replies: Reply[]): void {
     const { id, world } = this.#firewall;
-    const port = this.ports[neighbor.link as LinkName];
-    const { stations, ports } = this.#segments[neighbor.link as LinkName];
+    const port = this.ports[link as LinkName];
+    const { stations, ports } = this.#segments[link as LinkName];
+    const reached = ports.filter((it) => it !== port && areConnected(port, it));
     this.probes += 1;
-    if (source !== port.address) world.fail(`probe: ${id} sends one from ${source}`);
-    const station = stations.find((it) => it.address === neighbor.address);
+    if (source !== port.address && !this.#hasVip)
+      world.fail(`probe: ${id} sends one from ${source}`);
+    if (mac === null) for (const it of reached) it.onRequest(address);
+    const station = stations.find((it) => it.address === address);
+    const firewall = reached.find((it) => it.address === address);
     const hasReply = station
       ? !port.isBlocked && !station.isSilent && !world.random.chance(station.lossRate)
-      : ports.some((it) => it.address === neighbor.address && areConnected(port, it));
-    if (hasReply) world.clock.setTimer(station?.replyMs ?? 1, () => replies.push(neighbor));
+      : firewall !== undefined;
+    const reply = { link, address, mac: firewall?.mac ?? `mac of ${address}` };
+    if (hasReply) world.clock.setTimer(station?.replyMs ?? 1, () => replies.push(reply));
   }
 }

@@ -23,7 +23,7 @@ export class PathSimulation {
     const { random } = world;
     world.trace?.('site', JSON.stringify(site.plan));
     world.coverage.add(`mode ${site.plan.mode}`);
-    for (const it of Object.values(site.networks)) it.packetRate = random.pick([0, 30, 5_000]);
+    for (const it of Object.values(site.networks)) it.hasTraffic = random.pick([false, true, true]);
     for (const port of site.networks.wan.ports) port.isIsolated = random.chance(0.15);
     await world.run(async () => {
       await this.#paths.start();

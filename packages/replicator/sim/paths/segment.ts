@@ -16,10 +16,13 @@ interface Station {
 /** A firewall's switch port. It always has a carrier. */
 export interface Port {
   readonly address: string;
+  readonly mac: string;
   readonly hasPower: () => boolean;
   isBlocked: boolean;
   /** It reaches the stations, but no other firewall. */
   isIsolated: boolean;
+  /** For the broadcasts of the other firewalls. */
+  onRequest: (address: string) => void;
 }
 
 /** A network to which all firewalls are connected. */
@@ -27,8 +30,8 @@ interface Segment {
   readonly network: string;
   readonly stations: readonly Station[];
   readonly ports: Port[];
-  /** A second, for the firewall that forwards. */
-  packetRate: number;
+  /** Whether TCP sessions keep the firewall that forwards busy. */
+  hasTraffic: boolean;
 }
 
 export type Segments = Readonly<Record<LinkName, Segment>>;
@@ -39,7 +42,7 @@ export function newSegments(): Segments {
     network,
     stations: addresses.map((address) => ({ address, isSilent: false, lossRate: 0, replyMs: 1 })),
     ports: [],
-    packetRate: 0,
+    hasTraffic: false,
   });
   return {
     lan: segment('192.168.10.0/24', ['192.168.10.1', '192.168.10.2']),

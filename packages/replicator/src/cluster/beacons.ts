@@ -80,7 +80,21 @@ export class Beacons {
     });
   }
 
+  /** Whether VRRP is about to take the VIPs from this MASTER, or has just given them to another firewall too. */
+  isMoveExpected(): boolean {
+    const nowMs = this.#context.clock.nowMs();
+    const own = this.#own();
+    const isRival = (peer: Peer): boolean => peer.isMaster || outranks(peer, own);
+    return [...this.peers.values()].some((it) => nowMs - it.atMs < 3 * beaconMs && isRival(it));
+  }
+
   stop(): void {
     this.#alarm.stop();
   }
+}
+
+function outranks(peer: Peer, own: Beacon): boolean {
+  if (peer.priority === null || own.priority === null) return peer.isEligible && !own.isEligible;
+  const trackDifference = Number(peer.isEligible) - Number(own.isEligible);
+  return peer.priority.current + trackDifference * peer.priority.weight > own.priority.current;
 }

@@ -19,6 +19,7 @@ import { countBy } from '../metrics.ts';
 import { FailoverHook } from '../moves/failover-hook.ts';
 import { RouteAnnouncer } from '../moves/route-announcer.ts';
 import { type ReplicatorOptions, replicationDefaults } from '../options.ts';
+import { ProbeBudget } from '../path-checks/probe-budget.ts';
 import type { ProofParts } from '../proof/parts.ts';
 import { Restore } from '../restore/restore.ts';
 import { policyOf } from '../role/modes/policies.ts';
@@ -52,6 +53,7 @@ type OwnParts =
   | 'steering'
   | 'allVips'
   | 'floating'
+  | 'probeBudget'
   | 'restorePhase'
   | 'isMasterBeside';
 
@@ -99,6 +101,7 @@ export class Firewall {
       steering: () => this.#steering,
       allVips: () => this.options.domain.virtualAddresses,
       floating: () => this.ownAddresses.current.floating,
+      probeBudget: new ProbeBudget(),
       restorePhase: () => this.restore?.phase ?? 'none',
       ...{
         dataThread,
@@ -139,8 +142,9 @@ export class Firewall {
         })
       : null;
     const hasVips = (): boolean => this.hook?.hasVips ?? (movesVips && isMastering());
-    const awaitsMaster = (): boolean =>
-      movesVips && groups.every(({ role }) => role.name === 'starting' || role.name === 'syncing');
+    const lacksMaster = ({ name, role }: TrafficGroup): boolean =>
+      role.name === 'starting' || role.name === 'syncing' || context.state.group(name).released;
+    const awaitsMaster = (): boolean => movesVips && groups.every(lacksMaster);
     this.meter = new PacketMeter({ ...context, hasVips, awaitsMaster });
     this.asymmetry = this.#makeAsymmetryProbe();
     this.proof = makeProofParts(options, context, groups, () => this.meter.forwards);

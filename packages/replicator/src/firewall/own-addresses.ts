@@ -13,6 +13,7 @@ export interface OwnAddressesDependencies {
   readonly clock: Clock;
   /** Whether this node shows any sign of MASTER, in any traffic group. */
   readonly isMastering: () => boolean;
+  readonly declaredVips?: () => readonly string[];
 }
 
 /** keepalived adds and removes the addresses of a sync group one by one, and reports the state afterwards. */
@@ -27,7 +28,7 @@ export class OwnAddresses {
   readonly #dependencies: OwnAddressesDependencies;
   /** By address: since when the node has had it as a standby. Infinite while it is MASTER. */
   readonly #floatingSinceMs = new Map<string, number>();
-  /** Addresses that the node had when it started as MASTER. They count as fixed unless the log shows otherwise. */
+  /** Addresses that the node had when it started as MASTER. They count as fixed unless keepalived.conf or the log shows otherwise. */
   readonly #presumedFixed: Set<string>;
   #current: Required<FirewallAddresses>;
 
@@ -55,7 +56,7 @@ export class OwnAddresses {
     const [before, present] = [new Set(this.#current.addresses), new Set(addresses)];
     const added = addresses.filter((address) => !before.has(address));
     const since = this.#floatingSinceMs;
-    for (const address of [...added, ...this.#floatingByLog()]) {
+    for (const address of [...added, ...this.#knownFloating()]) {
       this.#presumedFixed.delete(address);
       since.set(address, Number.POSITIVE_INFINITY);
     }
@@ -70,11 +71,11 @@ export class OwnAddresses {
     if (JSON.stringify(next) !== JSON.stringify(this.#current)) this.#current = next;
   }
 
-  /** Of the addresses presumed fixed: those that any member announced as floating, and those added while the daemon was down. */
-  #floatingByLog(): readonly string[] {
+  /** Of the addresses presumed fixed: those of keepalived.conf, those that any member announced as floating, and those added while the daemon was down. */
+  #knownFloating(): readonly string[] {
     if (this.#presumedFixed.size === 0) return [];
-    const { state } = this.#dependencies;
-    const floating = new Set(state.members().flatMap((member) => member.floating));
+    const { state, declaredVips = () => [] } = this.#dependencies;
+    const floating = new Set([...declaredVips(), ...state.members().flatMap((it) => it.floating)]);
     const announced = new Set(state.member(this.#options.node)?.addresses);
     const isNew = (address: string): boolean => announced.size > 0 && !announced.has(address);
     return [...this.#presumedFixed].filter((address) => floating.has(address) || isNew(address));

@@ -20,6 +20,7 @@ import { Room } from '../kernel/capacity.ts';
 import type { HooksWatch } from '../kernel/hooks-watch.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import type { ReplicatorOptions } from '../options.ts';
+import type { ProbeBudget } from '../path-checks/probe-budget.ts';
 import type { Activity, KernelView } from '../ports.ts';
 import { Forwarders } from '../relay/forwarders.ts';
 import { Forwarding } from '../relay/forwarding.ts';
@@ -51,6 +52,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   readonly allVips: () => readonly string[];
   /** This firewall's addresses that it has had only as MASTER. */
   readonly floating: () => readonly string[];
+  readonly probeBudget: ProbeBudget;
   readonly restorePhase: () => RestorePhase;
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;

@@ -392,11 +392,18 @@ export class TrafficGroup {
   }
 
   #makeReach(): Reach | null {
-    const { openNetwork, selectors } = this.#context;
+    const { openNetwork, selectors, probeBudget, kernel, disk } = this.#context;
+    const { groups, kernelIncarnation } = this.#options;
     if (openNetwork === undefined || this.#options.pathChecks === 'off') return null;
     return new Reach(this.#options.node, this.name, {
       ...this.#context,
-      network: openNetwork(),
+      ...openNetwork(this.name),
+      budget: probeBudget,
+      groupCount: groups.length,
+      kernel: kernelIncarnation,
+      hasRunBefore: disk?.stamp?.synced?.kernel === kernelIncarnation,
+      forwardedPackets: () => kernel.forwardedPackets(),
+      isMoveExpected: () => this.beacons.isMoveExpected(),
       activity: this.activity,
       vips: () => this.virtualAddresses,
       carries: (flow) => selectors.isIn(this.name, flow) && this.domain.isForwarded(flow),

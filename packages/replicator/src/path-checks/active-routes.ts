@@ -1,12 +1,14 @@
 import { Disputes, lastingMs } from './disputes.ts';
-import type { Compared } from './findings.ts';
+import { type Compared, evidenceMs } from './findings.ts';
 import type { Layout } from './layout.ts';
-import type { Leg, MeasuredPath } from './messages.ts';
-import type { NetworkTables, RouteResult } from './network.ts';
+import { describeLeg, isOwnChange, type LegInputs } from './legs.ts';
+import type { MeasuredPath } from './messages.ts';
+import type { NetworkTables, NextHop, Route } from './network.ts';
 import { roundMs } from './pace.ts';
-import { isRoute, type Path } from './path.ts';
+import { isForwarded, type Pair, type Path } from './path.ts';
 import { PathSample, type PathSampleDependencies, type ScanInputs } from './path-sample.ts';
-import { lostLegOf, routeName } from './route-comparison.ts';
+import { leadAlike, lostLegOf, routeName, wayText } from './route-comparison.ts';
+import type { Takeovers } from './takeovers.ts';
 
 /** In one round. */
 const turnsMax = 64;
@@ -14,10 +16,12 @@ const disputedMax = 16;
 /** Of the paths in turn, so many are looked up again. The others keep their results until a standby disputes them. */
 const lookupsMax = 16;
 const pathsMax = 1_024;
-/** After a takeover, scripts get so long to add their routes here, and to remove them on the other firewall. */
-const scriptsMs = 10_000;
 /** The paths from before the takeover are checked for so long. */
 const inheritedMs = 60_000;
+
+export interface ActiveRoutesDependencies extends Omit<PathSampleDependencies, 'isDisputed'> {
+  readonly takeovers: Pick<Takeovers, 'originOf'>;
+}
 
 interface Entry {
   readonly id: number;
@@ -26,18 +30,21 @@ interface Entry {
   measuredAtMs: number;
   /** When it last had both routes. */
   workedAtMs: number;
+  /** The routes from before this firewall changed its answer, until no standby has them either. */
+  former: Pair<Route> | null;
+  changedAtMs: number;
   sentAtMs: number;
   /** When a standby first and last routed it differently. */
   disputedSinceMs: number;
   disputedAtMs: number;
-  /** By standby: when it last had the route that this firewall lacks. */
+  /** By standby: the last measurement after which it had the route that this firewall lacks. */
   readonly betterAtMs: Map<string, number>;
 }
 
 /** The active node's side of the route checks. It measures its paths in turn, for the standbys to compare. */
 export class ActiveRoutes {
   readonly #node: string;
-  readonly #dependencies: Omit<PathSampleDependencies, 'isDisputed'>;
+  readonly #dependencies: ActiveRoutesDependencies;
   readonly #sample: PathSample;
   readonly #inherited: readonly Path[];
   readonly #sinceMs: number;
@@ -47,7 +54,7 @@ export class ActiveRoutes {
 
   constructor(
     node: string,
-    dependencies: Omit<PathSampleDependencies, 'isDisputed'>,
+    dependencies: ActiveRoutesDependencies,
     inherited: readonly Path[],
     nowMs: number,
   ) {
@@ -61,8 +68,11 @@ export class ActiveRoutes {
     });
   }
 
-  get paths(): Path[] {
-    return [...this.#entries.keys()];
+  get usedHops(): NextHop[] {
+    return [...this.#entries.values()].flatMap(({ path, former }) => [
+      ...[...(path.routes ?? []), ...(former ?? [])].flatMap((it) => it.hops),
+      ...path.queries.flatMap(({ link }) => (link === null ? [] : { link, gateway: null })),
+    ]);
   }
 
   /** A path that was traced after a loss cannot name the route, and would repeat one that can. */
@@ -119,19 +129,7 @@ export class ActiveRoutes {
       entry.sentAtMs = nowMs;
       if (isTrusted && entry.measured !== null && lostLegOf(entry.measured.legs) < 0)
         return entry.measured;
-      const results = entry.path.measure(this.#dependencies.network);
-      const legOf = (at: 0 | 1): Leg => ({
-        query: entry.path.queries[at],
-        result: results[at],
-        comesWith: companionOf(results[at], layout, tables),
-      });
-      entry.measured = { id: entry.id, legs: [legOf(0), legOf(1)] };
-      entry.measuredAtMs = nowMs;
-      if (lostLegOf(entry.measured.legs) < 0) {
-        entry.workedAtMs = nowMs;
-        this.#disputes.settle(entry.id);
-      }
-      return entry.measured;
+      return this.#measure(entry, { layout, tables, ...this.#dependencies }, nowMs);
     });
   }
 
@@ -139,40 +137,63 @@ export class ActiveRoutes {
   onRoutes(
     peer: string,
     { worse, better }: { readonly worse: readonly number[]; readonly better: readonly number[] },
-    layout: Layout,
     nowMs: number,
   ): void {
-    const awaitsScripts = layout.additions.isOpenEnded && nowMs - this.#sinceMs < scriptsMs;
     const [differing, lost] = [new Set([...worse, ...better]), new Set(better)];
     for (const entry of this.#entries.values()) {
       if (!differing.has(entry.id)) continue;
       entry.disputedSinceMs = Math.min(entry.disputedSinceMs, nowMs);
       entry.disputedAtMs = nowMs;
-      if (lost.has(entry.id) && !awaitsScripts) this.#noteLoss(entry, peer, nowMs);
+      if (lost.has(entry.id)) this.#noteLoss(entry, peer, nowMs);
     }
   }
 
-  #noteLoss(
-    { id, path, measured, betterAtMs, workedAtMs }: Entry,
-    peer: string,
-    nowMs: number,
-  ): void {
+  #measure(entry: Entry, inputs: LegInputs, nowMs: number): MeasuredPath {
+    const { id, path } = entry;
+    const before = entry.former ?? (Number.isFinite(entry.workedAtMs) ? path.routes : null);
+    const results = path.measure(this.#dependencies.network);
+    const isAgreed = nowMs - Math.max(entry.changedAtMs, ...entry.betterAtMs.values()) > evidenceMs;
+    const formerOf = (at: 0 | 1): Route | undefined => {
+      if (before === null || !isForwarded(results) || (entry.former && isAgreed)) return undefined;
+      const isChanged = !leadAlike(before[at], results[at]);
+      return isChanged && isOwnChange(before[at], results[at], inputs) ? before[at] : undefined;
+    };
+    const legs = [
+      describeLeg(path.queries[0], results[0], formerOf(0), inputs),
+      describeLeg(path.queries[1], results[1], formerOf(1), inputs),
+    ] as const;
+    if (entry.former === null) entry.changedAtMs = nowMs;
+    entry.former = legs.some((it) => it.former) ? before : null;
+    entry.measured = { id, legs };
+    entry.measuredAtMs = nowMs;
+    if (lostLegOf(legs) < 0) {
+      entry.workedAtMs = nowMs;
+      this.#disputes.settle(id);
+    }
+    return entry.measured;
+  }
+
+  #noteLoss(entry: Entry, peer: string, nowMs: number): void {
+    const { id, path, measured, betterAtMs, workedAtMs } = entry;
     const lost = measured === null ? -1 : lostLegOf(measured.legs);
     if (lost < 0) return;
-    betterAtMs.set(peer, nowMs);
-    const route = path.routes?.[lost];
-    const former = path.queries[1 - lost]!.link;
-    const link = former ?? path.queries[lost]!.link ?? '';
-    const place = former === null ? `for packets from ${link}` : `on ${link}`;
-    const name = routeName(route?.network ?? path.queries[lost]!.destination);
+    betterAtMs.set(peer, entry.measuredAtMs);
+    const { former, query } = measured!.legs[lost]!;
+    const route = former ?? path.routes?.[lost];
+    const formerLink = former?.hops[0]?.link ?? path.queries[1 - lost]!.link;
+    const link = formerLink ?? query.link ?? '';
+    const place = formerLink === null ? `for packets from ${link}` : `on ${link}`;
+    const loss = former
+      ? `no longer sends packets from ${query.source} to ${query.destination} by its ${wayText(former)}, but another firewall does`
+      : `has no ${routeName(route?.network ?? query.destination)} ${place}, but another firewall has one`;
     const finding: Compared = {
       state: 'fails',
       subject: 'route',
       interface: link,
       network: route?.network ?? null,
-      message: `${this.#node} has no ${name} ${place}, but another firewall has one`,
+      message: `${this.#node} ${loss}`,
       workedAtMs,
-      worksOn: [...betterAtMs].filter(([, atMs]) => nowMs - atMs < 2 * roundMs).map(([it]) => it),
+      worksOn: betterAtMs,
     };
     const waitMs = route?.origin === 'dynamic' ? lastingMs.dynamic : lastingMs.static;
     this.#disputes.note(id, finding, waitMs, nowMs);
@@ -186,21 +207,12 @@ export class ActiveRoutes {
       measured: null,
       measuredAtMs: 0,
       workedAtMs: Number.NEGATIVE_INFINITY,
+      former: null,
+      changedAtMs: 0,
       sentAtMs: 0,
       disputedSinceMs: Number.POSITIVE_INFINITY,
       disputedAtMs: Number.NEGATIVE_INFINITY,
       betterAtMs: new Map(),
     };
   }
-}
-
-function companionOf(
-  result: RouteResult,
-  layout: Layout,
-  { rules }: NetworkTables,
-): Leg['comesWith'] {
-  if (!isRoute(result)) return null;
-  const link = layout.links.get(result.hops[0]!.link);
-  if (result.origin === 'connected' && link?.virtualNetworks.includes(result.network)) return 'vip';
-  return rules.some((it) => it.isVirtual && it.table === result.table) ? 'rule' : null;
 }

@@ -1,5 +1,5 @@
 import { nextBeatMs } from '../tasks.ts';
-import { ActiveRoutes } from './active-routes.ts';
+import { ActiveRoutes, type ActiveRoutesDependencies } from './active-routes.ts';
 import { FlowClasses } from './flow-classes.ts';
 import type { Layout } from './layout.ts';
 import { gatewaysMax, planLinks } from './link-plan.ts';
@@ -7,17 +7,15 @@ import type { MeasuredPath, PlannedLink } from './messages.ts';
 import type { Neighbor, NetworkTables, NextHop } from './network.ts';
 import { roundMs } from './pace.ts';
 import { isRoute, type Path } from './path.ts';
-import type { PathSampleDependencies } from './path-sample.ts';
 
 /** The kernel's tables are read again after this time. Large ones wait longer, so that the cost stays the same. */
 const tablesMs = { searching: roundMs, usual: 10_000, atRest: 60_000, perEntry: 25 } as const;
 const disputeMs = 500;
 const marksMax = 4;
 
-export interface ActiveSideDependencies extends Omit<PathSampleDependencies, 'isDisputed'> {
+export interface ActiveSideDependencies extends ActiveRoutesDependencies {
   /** It changes when the flows of the group do. */
   readonly flowsVersion: () => string;
-  readonly vips: () => ReadonlySet<string>;
   readonly areHostsGone: (link: string) => boolean;
   readonly onTables: () => void;
   readonly onError: (error: unknown) => void;
@@ -122,13 +120,13 @@ export class ActiveSide {
   }
 
   #updatePlan(layout: Layout, tables: NetworkTables, measured: readonly MeasuredPath[]): void {
-    const { vips, areHostsGone } = this.#dependencies;
+    const { areHostsGone } = this.#dependencies;
     const inputs = [layout, tables];
     const isCurrent = inputs.every((it, at) => it === this.#plannedFrom[at]);
     if (isCurrent && this.#covers(measured)) return;
     this.#plannedFrom = inputs;
     const keptHosts = this.#hosts.filter(({ link }) => !areHostsGone(link));
-    const plan = planLinks({ layout, tables, paths: this.routes.paths, vips: vips(), keptHosts });
+    const plan = planLinks({ layout, tables, usedHops: this.routes.usedHops, keptHosts });
     this.#hosts = plan.flatMap(({ name, hosts }) =>
       hosts.map((address) => ({ link: name, address })),
     );

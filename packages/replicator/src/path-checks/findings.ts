@@ -13,7 +13,8 @@ type PathState = InterfaceStatus['state'];
 
 /** A finding, and the firewalls that work at its place. */
 export interface Compared extends PathFinding {
-  readonly worksOn: readonly string[];
+  /** By firewall: when this one was last seen to fail there while the other worked. */
+  readonly worksOn: ReadonlyMap<string, number>;
   /** The last sign that it worked on this firewall. */
   readonly workedAtMs?: number;
 }

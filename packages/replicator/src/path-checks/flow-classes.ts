@@ -17,6 +17,7 @@ export class FlowClasses {
   readonly #routes: NetworkIndex<string>;
   readonly #ruleNetworks: NetworkIndex<string>;
   readonly #portRanges: readonly (readonly [number, number])[];
+  readonly #protocols: readonly number[];
   readonly #markMask: number;
   readonly #hasRules: boolean;
 
@@ -25,8 +26,10 @@ export class FlowClasses {
     // In a table that was not read whole, any route may have a narrower one.
     const networks = [...connected, ...(isPartial ? [] : routes.map((it) => it.network))];
     this.#routes = new NetworkIndex(networks.map((it) => [it, it]));
-    this.#ruleNetworks = new NetworkIndex(rules.flatMap((it) => it.networks).map((it) => [it, it]));
+    const selected = rules.flatMap(({ from, to }) => [from, to]);
+    this.#ruleNetworks = new NetworkIndex(selected.map((it) => [it, it]));
     this.#portRanges = rules.flatMap((it) => it.portRanges);
+    this.#protocols = rules.map((it) => it.ipProtocol);
     this.#markMask = rules.reduce((mask, it) => mask | it.markMask, 0);
     this.#hasRules = rules.length > 0;
   }
@@ -44,7 +47,8 @@ export class FlowClasses {
     const ranges = [flow.originalL4 >>> 16, flow.replyL4 >>> 16].map((port) =>
       this.#portRanges.findIndex(([first, last]) => port >= first && port <= last),
     );
-    return ` ${networks} ${ranges} ${markOf(flow) & this.#markMask}`;
+    const protocol = this.#protocols.indexOf(flow.protocol);
+    return ` ${networks} ${ranges} ${protocol} ${markOf(flow) & this.#markMask}`;
   }
 }
 

@@ -2,6 +2,8 @@ import { isLinkLocal } from '../flows/address.ts';
 import type { Link, TakeoverAdditions } from './network.ts';
 import { hostOf, NetworkIndex, networkOf } from './network-index.ts';
 
+const macsMax = { perLink: 8, all: 8_192 } as const;
+
 /** An interface, as one firewall describes it to another. They may have different names for it. */
 export interface LinkIdentity {
   readonly name: string;
@@ -10,56 +12,106 @@ export interface LinkIdentity {
   readonly vips: readonly string[];
 }
 
+export interface OtherFirewall {
+  readonly id: string;
+  readonly addresses: readonly string[];
+  /** By address, as far as it has reported them. */
+  readonly macs: ReadonlyMap<string, string>;
+}
+
 export interface LayoutInputs {
+  readonly node: string;
+  /** It is the MASTER and the active node of this traffic group. */
+  readonly isMaster: boolean;
+  readonly canProbe: boolean;
   readonly links: readonly Link[];
   readonly additions: TakeoverAdditions;
-  /** Of all traffic groups. */
+  /** Of all traffic groups, and of this one. Those of `additions` count too. */
   readonly vips: readonly string[];
+  readonly groupVips: ReadonlySet<string>;
   /** This firewall's addresses that it has had only as MASTER. */
   readonly floating: readonly string[];
-  /** By firewall: the addresses of the others. */
-  readonly others: ReadonlyMap<string, readonly string[]>;
+  readonly others: readonly OtherFirewall[];
+}
+
+/** An address from which this firewall may probe. */
+export interface Source {
+  readonly address: string;
+  /** The probe attracts the traffic of all firewalls, by its IP or its MAC address. So only the MASTER sends it. */
+  readonly isMasters: boolean;
 }
 
 export interface LocalLink extends Link, LinkIdentity {
   /** The networks of its VIPs. */
   readonly virtualNetworks: readonly string[];
-  /** The addresses that no other firewall has or gets. A probe from any other would attract traffic. */
-  readonly sources: readonly string[];
-  readonly sourceByNetwork: NetworkIndex<string>;
+  /** A VIP on the loopback interface does not count, because all firewalls may have it. */
+  readonly hasGroupVip: boolean;
+  /** Those that no other firewall has or gets. */
+  readonly ownAddresses: readonly string[];
+  readonly hasSharedMac: boolean;
+  /** The best come first. */
+  readonly sources: readonly Source[];
+  readonly sourceByNetwork: NetworkIndex<Source>;
   readonly firewalls: { readonly id: string; readonly address: string }[];
 }
 
 /** This firewall's interfaces and addresses at one time. */
 export class Layout {
+  readonly node: string;
+  readonly isMaster: boolean;
+  readonly canProbe: boolean;
+  readonly hasGroupVip: boolean;
   readonly links = new Map<string, LocalLink>();
   readonly additions: TakeoverAdditions;
   /** The networks of `virtual_routes`. */
   readonly virtualRoutes: ReadonlySet<string>;
   readonly #vips: ReadonlySet<string>;
+  readonly #groupVips: ReadonlySet<string>;
+  readonly #floating: ReadonlySet<string>;
   readonly #foreign: ReadonlySet<string>;
+  readonly #foreignMacs: ReadonlySet<string>;
   readonly #byNetwork: NetworkIndex<LocalLink>;
+  readonly #byAddress = new Map<string, OtherFirewall>();
 
-  constructor({ links, additions, vips, floating, others }: LayoutInputs) {
+  constructor(inputs: LayoutInputs) {
+    const { links, additions, floating, others } = inputs;
+    this.node = inputs.node;
+    this.isMaster = inputs.isMaster;
+    this.canProbe = inputs.canProbe;
     this.additions = additions;
     this.virtualRoutes = new Set(additions.routes.map(networkOf));
-    this.#vips = new Set([...vips, ...additions.vips.keys()]);
-    this.#foreign = new Set([
-      ...this.#vips,
-      ...[...others.values()].flat(),
-      ...(additions.isOpenEnded ? floating : []),
-    ]);
+    this.#vips = new Set([...inputs.vips, ...additions.vips.keys()]);
+    this.#groupVips = new Set([...inputs.groupVips, ...additions.groupVips]);
+    this.#floating = new Set(floating);
+    this.#foreign = new Set([...this.#vips, ...others.flatMap((it) => it.addresses), ...floating]);
+    this.#foreignMacs = new Set(others.flatMap((it) => [...it.macs.values()]));
     for (const link of links) this.links.set(link.name, this.#describe(link));
+    this.hasGroupVip = [...this.links.values()].some((it) => it.hasGroupVip);
     this.#byNetwork = new NetworkIndex(
       [...this.links.values()].flatMap((link) => link.networks.map((it) => [it, link] as const)),
     );
-    for (const [id, addresses] of others) {
+    for (const other of others) {
+      const { id, addresses, macs } = other;
       for (const address of addresses) {
         const link = this.linkWith(address);
-        if (link === undefined || this.sourceFor(link, address) === undefined) continue;
+        if (macs.has(address) && link !== undefined) this.#byAddress.set(address, other);
+        // Its reply would leave from a MAC address that this firewall has too.
+        const isShared = [...(link?.macs.values() ?? [])].includes(macs.get(address) ?? '');
+        if (link === undefined || isShared || link.macs.has(address)) continue;
+        if (this.sourceFor(link, address)?.isMasters !== false) continue;
         if (!link.firewalls.some((it) => it.id === id)) link.firewalls.push({ id, address });
       }
     }
+  }
+
+  /** For the other firewalls. Of a pool of addresses with one MAC address, they need only the first few. */
+  get macs(): [address: string, mac: string][] {
+    return [...this.links.values()]
+      .flatMap(({ macs }) => {
+        const byMac = new Map([...macs].map(([address, mac]) => [mac, address]));
+        return [...macs].filter(([it, mac], at) => at < macsMax.perLink || byMac.get(mac) === it);
+      })
+      .slice(0, macsMax.all);
   }
 
   /** Whether it is a VIP, or another firewall has it. */
@@ -67,16 +119,27 @@ export class Layout {
     return this.#foreign.has(address);
   }
 
+  /** The firewall that has that address, if its MAC address is known. */
+  firewallWith(address: string): OtherFirewall | undefined {
+    return this.#byAddress.get(address);
+  }
+
   /** The interface whose network has that address. */
   linkWith(address: string): LocalLink | undefined {
     return this.#byNetwork.findText(address);
   }
 
-  /** The address from which to probe a neighbor. A request from outside its network may be ignored, which would prove nothing. */
-  sourceFor(link: LocalLink, neighbor: string): string | undefined {
-    if (link.kind === 'tunnel') return undefined;
-    if (isLinkLocal(neighbor)) return link.sources.find((it) => it.includes(':'));
-    return link.sourceByNetwork.findText(neighbor);
+  /**
+   * The address from which to probe a neighbor. A request from outside its network may be ignored, which would prove nothing. Only a
+   * MASTER tries that, because its kernel has to do the same for a gateway that is on link.
+   */
+  sourceFor(link: LocalLink, neighbor: string): Source | undefined {
+    const isOfFamily = (it: Source): boolean => it.address.includes(':') === neighbor.includes(':');
+    if (isLinkLocal(neighbor)) return link.sources.find(isOfFamily);
+    return (
+      link.sourceByNetwork.findText(neighbor) ??
+      link.sources.find((it) => it.isMasters && isOfFamily(it))
+    );
   }
 
   /** This firewall's interface to the same network as another firewall's. */
@@ -95,15 +158,33 @@ export class Layout {
   #describe(link: Link): LocalLink {
     const global = link.addresses.filter((it) => !isLinkLocal(it));
     const vips = link.addresses.filter((it) => this.#vips.has(hostOf(it)));
-    const own = global.filter((it) => !this.isOfCluster(hostOf(it)));
+    const ownAddresses = global.map(hostOf).filter((it) => !this.isOfCluster(it));
+    const sources = global
+      .flatMap((it) => {
+        const source = this.#sourceOf(link, hostOf(it));
+        return source ? [[it, source] as const] : [];
+      })
+      .sort(([, a], [, b]) => Number(a.isMasters) - Number(b.isMasters));
     return {
       ...link,
       networks: [...new Set(global.map(networkOf))],
       vips: vips.map(hostOf),
       virtualNetworks: vips.map(networkOf),
-      sources: own.map(hostOf),
-      sourceByNetwork: new NetworkIndex(own.map((it) => [it, hostOf(it)])),
+      hasGroupVip: link.hasNeighbors && vips.some((it) => this.#groupVips.has(hostOf(it))),
+      ownAddresses,
+      hasSharedMac: ownAddresses.some((it) => this.#foreignMacs.has(link.macs.get(it) ?? '')),
+      sources: sources.map(([, source]) => source),
+      sourceByNetwork: new NetworkIndex(sources),
       firewalls: [],
     };
+  }
+
+  #sourceOf({ macs, hasNeighbors }: Link, address: string): Source | null {
+    const mac = macs.get(address);
+    if (mac === undefined || !hasNeighbors || !this.canProbe) return null;
+    const isOwn = !this.isOfCluster(address);
+    if (isOwn && !this.#foreignMacs.has(mac)) return { address, isMasters: false };
+    const movesWithGroup = isOwn || this.#groupVips.has(address) || this.#floating.has(address);
+    return this.isMaster && movesWithGroup ? { address, isMasters: true } : null;
   }
 }

@@ -1,8 +1,7 @@
 import { isLinkLocal } from '../flows/address.ts';
 import type { Layout } from './layout.ts';
 import type { PlannedLink } from './messages.ts';
-import type { Neighbor, NetworkTables } from './network.ts';
-import type { Path } from './path.ts';
+import type { Neighbor, NetworkTables, NextHop } from './network.ts';
 
 /** On one interface. */
 export const gatewaysMax = 4;
@@ -12,17 +11,15 @@ const linksMax = 1_024;
 export interface PlanInputs {
   readonly layout: Layout;
   readonly tables: NetworkTables;
-  readonly paths: readonly Path[];
-  /** Of this traffic group. */
-  readonly vips: ReadonlySet<string>;
+  /** Of the sessions. */
+  readonly usedHops: readonly NextHop[];
   /** The hosts of the last plan that are still there. The kernel forgets them when the interface fails. */
   readonly keptHosts: readonly Neighbor[];
 }
 
 /** Chooses the interfaces to check, and a few neighbors on each. It is a pure function. */
-export function planLinks({ layout, tables, paths, vips, keptHosts }: PlanInputs): PlannedLink[] {
-  const usedHops = paths.flatMap((it) => it.routes ?? []).flatMap((it) => it.hops);
-  const used = new Set([...usedHops, ...paths.flatMap((it) => it.queries)].map((it) => it.link));
+export function planLinks({ layout, tables, usedHops, keptHosts }: PlanInputs): PlannedLink[] {
+  const used = new Set(usedHops.map((it) => it.link));
   const defaultHops = tables.routes.flatMap((it) => (it.network.endsWith('/0') ? it.hops : []));
   const gatewaysOn = byLink(
     [...defaultHops, ...usedHops].flatMap(({ link, gateway }) =>
@@ -36,9 +33,7 @@ export function planLinks({ layout, tables, paths, vips, keptHosts }: PlanInputs
     layout,
   );
   return [...layout.links.values()]
-    .filter(
-      (it) => used.has(it.name) || (it.kind !== 'tunnel' && it.vips.some((vip) => vips.has(vip))),
-    )
+    .filter((it) => used.has(it.name) || it.hasGroupVip)
     .slice(0, linksMax)
     .map(({ name, networks, vips }) => {
       const gateways = [...(gatewaysOn.get(name) ?? [])].slice(0, gatewaysMax).sort();

@@ -48,7 +48,7 @@ export function targetsOf({ node, layout, plan, peers, ownGateways }: TargetInpu
         interface: name,
         network: null,
         message,
-        worksOn: [],
+        worksOn: new Map(),
       });
       continue;
     }
@@ -58,7 +58,7 @@ export function targetsOf({ node, layout, plan, peers, ownGateways }: TargetInpu
       gateways.set(address, reference);
     }
     // The active node may name this firewall before it has learned its addresses.
-    const hosts = planned.hosts.filter((it) => !link.sources.includes(it));
+    const hosts = planned.hosts.filter((it) => !link.ownAddresses.includes(it));
     const firewalls = link.firewalls.filter(({ id }) => peers.includes(id)).map((it) => it.address);
     neighbors.set(link.name, { gateways, hosts, firewalls });
   }

@@ -2,7 +2,9 @@ import { isIP } from 'node:net';
 import { parsePrefix } from '../flows/address.ts';
 import type { PathStatus } from './findings.ts';
 import type { LinkIdentity } from './layout.ts';
-import type { RouteQuery, RouteResult } from './network.ts';
+import type { Route, RouteQuery, RouteResult } from './network.ts';
+import type { Noise } from './silence.ts';
+import type { Origin, Part } from './takeovers.ts';
 
 /** An interface of the active node, and the neighbors that every firewall probes there. */
 export interface PlannedLink extends LinkIdentity {
@@ -16,6 +18,11 @@ export interface Leg {
   readonly result: RouteResult;
   /** The route comes with a VIP, or with one of keepalived's rules. */
   readonly comesWith: 'vip' | 'rule' | null;
+  /** How the active node got the interface, and the route with its ip rules. Release 0.5.0 sends neither. */
+  readonly linkOrigin?: Origin;
+  readonly parts?: readonly Part[];
+  /** The route that it took until lately. */
+  readonly former?: Route;
 }
 
 export interface MeasuredPath {
@@ -28,8 +35,10 @@ export interface Summary {
   readonly status: PathStatus;
   /** Only from the active node. */
   readonly plan: readonly PlannedLink[] | null;
-  /** For each link of the plan, its `Hearing`. */
+  /** For each link of the plan: 2 if neighbors reply there, and otherwise less. */
   readonly hearing: readonly number[];
+  /** Each address of the firewall, with its MAC address. Release 0.5.0 sends none. */
+  readonly macs?: readonly (readonly [address: string, mac: string])[];
 }
 
 /** Neighbors that do not reply to the sender. */
@@ -42,8 +51,11 @@ export interface Doubt {
 }
 
 export interface Evidence extends Pick<Doubt, 'id' | 'round'> {
-  /** Whether one of them has replied to the probes for the round before. */
+  /** Whether one of them has replied since the last answer. */
   readonly hasReply: boolean;
+  readonly noise?: Noise;
+  /** From a firewall that must not probe there: when it last received a probe of the other one. 0 for this round. */
+  readonly overheardAgoMs?: number;
 }
 
 export type ReachMessage =
@@ -123,6 +135,9 @@ const leg = fields({
   }),
   result: (it) => text(it) || route(it),
   comesWith: orNull(text),
+  linkOrigin: optional(text),
+  parts: optional(list(fields({ name: text, origin: text }))),
+  former: optional(route),
 });
 const finding = fields({
   state: oneOf('fails', 'untested'),
@@ -145,12 +160,20 @@ const summary = fields({
   }),
   plan: orNull(list(fields({ ...identity, gateways: list(address), hosts: list(address) }))),
   hearing: list(count),
+  macs: optional(list(list(text, 2, 2))),
 });
 const doubt = fields({
   id: text,
   round: count,
   link: fields(identity),
   neighbors: list(address, 1, 64),
+});
+const evidence = fields({
+  id: text,
+  round: count,
+  hasReply: flag,
+  noise: optional(fields({ rounds: count, ms: count })),
+  overheardAgoMs: optional(count),
 });
 const shapes = new Map<ReachMessage['kind'], Check>([
   [
@@ -164,7 +187,7 @@ const shapes = new Map<ReachMessage['kind'], Check>([
     }),
   ],
   ['doubts', fields({ doubts: list(doubt) })],
-  ['evidence', fields({ evidence: list(fields({ id: text, round: count, hasReply: flag })) })],
+  ['evidence', fields({ evidence: list(evidence) })],
   ['paths', fields({ paths: list(fields({ id: count, legs: list(leg, 2, 2) })), isWhole: flag })],
   ['routes', fields({ worse: list(count), better: list(count) })],
 ]);

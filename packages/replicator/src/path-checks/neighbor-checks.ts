@@ -1,153 +1,233 @@
-import { beaconMs } from '../role/contact.ts';
-import { nextBeatMs } from '../tasks.ts';
-import type { Compared } from './findings.ts';
+import { Errands } from './errands.ts';
 import type { Layout } from './layout.ts';
 import { type LinkNeighbors, LinkWatch } from './link-watch.ts';
 import type { Doubt, Evidence } from './messages.ts';
-import type { Network } from './network.ts';
-import { hostOf } from './network-index.ts';
-import { roundMs, silentPeerMs } from './pace.ts';
+import type { NeighborWatch } from './neighbor-watch.ts';
+import type { Neighbor, Network, Probe, Reply } from './network.ts';
+import { beatMs, missMs, roundMs } from './pace.ts';
+import { ProbeBudget, probesPerSecond } from './probe-budget.ts';
 
-/** The kernel lists the counters of all interfaces at once. With more than these, they are read less often. */
-const linksPerBeacon = 48;
-/** With more interfaces than these, each is probed only in every second or third round. */
+/** With more interfaces than these, those without a gateway are probed only in every second or third round. */
 const linksPerRound = 64;
 const roundsMax = 3;
-/** Further doubts of other firewalls get no answer. */
-const errandsMax = 8_192;
+/** With more interfaces than these, a busy MASTER probes no more often than a standby. */
+const busyLinksMax = 8;
+/** On one port: the probes without a doubt in one beat, and all probes in a second that no other firewall has confirmed. */
+const routineLimit = 2;
+const unconfirmedLimit = 5;
+/** On a port with too many VLANs for one round, a gateway gets its turn so many times as often. */
+const gatewayWeight = 10;
+/** Readiness waits so long for the first results. A trunk with hundreds of VLANs needs longer. */
+const firstResultsMs = 10_000;
 
-/** Probes that were sent for another firewall's doubt. */
-interface Errand {
-  readonly round: number;
-  readonly atMs: number;
-  readonly link: string;
-  readonly neighbors: readonly string[];
-  hasReply: boolean;
+export interface NeighborChecksDependencies {
+  readonly network: Pick<Network, 'probe' | 'listen' | 'replies'>;
+  /** All traffic groups share it. */
+  readonly budget: ProbeBudget;
+  readonly groupCount: number;
+  /** The VIPs may move at any moment. A probe from a MASTER's address could then undo the next MASTER's gratuitous ARP. */
+  readonly isMoveExpected: () => boolean;
 }
 
-/** Probes the neighbors on all interfaces, for this firewall and for the others. */
+/** What the other firewalls have to be sent. */
+export interface ProbeNews {
+  readonly doubts: readonly Doubt[];
+  /** By firewall. */
+  readonly evidence: ReadonlyMap<string, readonly Evidence[]>;
+}
+
+/** Probes the neighbors on all interfaces, for this firewall and for the others, within the budget of each port. */
 export class NeighborChecks {
+  links: ReadonlyMap<string, LinkWatch> = new Map();
   /** When a round last began. */
-  probedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #network: Network;
-  #watches = new Map<string, LinkWatch>();
-  /** By firewall and doubt. */
-  readonly #errands = new Map<string, Errand>();
-  #countersDueAtMs = 0;
+  probedAtMs: number = Number.NEGATIVE_INFINITY;
+  readonly #dependencies: NeighborChecksDependencies;
+  readonly #errands = new Errands();
+  /** It spreads the routine probes, and gives each traffic group its share. */
+  readonly #routine: ProbeBudget;
+  #layout: Layout | null = null;
+  #watches: readonly NeighborWatch[] = [];
+  #newSinceMs = 0;
+  #isBusy = false;
 
-  constructor(network: Network) {
-    this.#network = network;
+  constructor(dependencies: NeighborChecksDependencies) {
+    this.#dependencies = dependencies;
+    this.#routine = new ProbeBudget(dependencies.groupCount * beatMs - missMs / 6);
   }
 
-  get watches(): ReadonlyMap<string, LinkWatch> {
-    return this.#watches;
+  /** The interfaces on which answered traffic could end a doubt. */
+  get doubtedLinks(): string[] {
+    const isDoubted = (it: NeighborWatch): boolean =>
+      it.hasEverReplied && !it.isSpare && it.silence.isUnusual;
+    return this.#watches.filter(isDoubted).map((it) => it.link);
   }
 
-  get dueAtMs(): number {
-    let dueAtMs = this.#countersDueAtMs;
-    for (const watch of this.#watches.values()) dueAtMs = Math.min(dueAtMs, watch.dueAtMs);
+  /** When `advance` has work. */
+  dueAtMs(nowMs: number): number {
+    let dueAtMs = this.#errands.dueAtMs;
+    for (const watch of this.#watches) {
+      const atMs = watch.isAwaited ? watch.probedAtMs + missMs : this.#probeAtMs(watch, nowMs);
+      dueAtMs = Math.min(dueAtMs, atMs);
+    }
     return dueAtMs;
   }
 
-  get awaitsFirstReply(): boolean {
-    return [...this.#watches.values()].some((it) => it.awaitsFirstReply);
-  }
-
-  isPending(peers: number): boolean {
-    return [...this.#watches.values()].some((it) => it.isPending(peers));
+  /** Whether a result is still to come. */
+  isPending(nowMs: number): boolean {
+    const awaitsFirst = nowMs < this.#newSinceMs + firstResultsMs;
+    return [...this.links.values()].some(
+      (link) =>
+        !link.some((it) => it.silence.isFailed) &&
+        link.some((it) => !it.isSpare && (it.isNew ? awaitsFirst : it.silence.isSuspect)),
+    );
   }
 
   /** @param wanted by this firewall's name of the interface */
-  setNeighbors(layout: Layout, wanted: ReadonlyMap<string, LinkNeighbors>): void {
-    const before = this.#watches;
-    this.#watches = new Map();
+  setNeighbors(layout: Layout, wanted: ReadonlyMap<string, LinkNeighbors>, nowMs: number): void {
+    const links = new Map<string, LinkWatch>();
+    const hadNew = this.#watches.some((it) => it.isNew && !it.isSpare);
     for (const [name, neighbors] of wanted) {
       const link = layout.links.get(name)!;
-      const watch = before.get(name) ?? new LinkWatch(link, this.#network);
-      watch.calmPeriodMs = roundMs * Math.min(roundsMax, Math.ceil(wanted.size / linksPerRound));
-      watch.setNeighbors(layout, link, neighbors);
-      this.#watches.set(name, watch);
+      const watch = this.links.get(name) ?? new LinkWatch(link);
+      watch.setNeighbors(layout, link, neighbors, nowMs);
+      if (layout.canProbe) for (const it of watch.neighbors) this.#dependencies.network.listen(it);
+      links.set(name, watch);
+    }
+    this.links = links;
+    this.#layout = layout;
+    this.#watches = [...links.values()].flatMap((it) => [...it.watches.values()]);
+    if (!hadNew) this.#newSinceMs = nowMs;
+    this.setBusy(this.#isBusy);
+  }
+
+  /** A dead port that carries traffic has to be found fast, so the first neighbor of each interface is then probed more often. */
+  setBusy(isBusy: boolean): void {
+    const { size } = this.links;
+    const calmMs = roundMs * Math.min(roundsMax, Math.ceil(size / linksPerRound));
+    this.#isBusy = isBusy;
+    for (const link of this.links.values()) {
+      const watches = [...link.watches.values()];
+      const first = watches.find((it) => it.kind !== 'firewalls' && !it.silence.isForAll);
+      for (const it of watches) it.periodMs = it.kind === 'gateway' ? roundMs : calmMs;
+      if (first && isBusy && size <= busyLinksMax) first.periodMs = beatMs;
     }
   }
 
-  hurry(pauseMs?: number): void {
-    for (const watch of this.#watches.values()) watch.hurry(pauseMs);
+  /** Brings the next round forward. */
+  hurry(isMeant: (watch: NeighborWatch) => boolean = () => true): void {
+    for (const watch of this.#watches) watch.isHurried ||= isMeant(watch);
+    this.#routine.clear();
   }
 
-  /** @returns the questions for the other firewalls */
-  advance(peers: number, isMaster: boolean, nowMs: number): Doubt[] {
+  advance(nowMs: number): ProbeNews {
     this.#readReplies(nowMs);
-    if (nowMs >= this.#countersDueAtMs) this.#readCounters(isMaster, nowMs);
+    for (const watch of this.#watches)
+      if (watch.isAwaited && nowMs >= watch.probedAtMs + missMs) watch.endRound(nowMs);
+    const isDue = (it: NeighborWatch): boolean =>
+      !it.isAwaited && nowMs >= this.#probeAtMs(it, nowMs);
+    const due = this.#watches.filter(isDue);
+    due.sort((a, b) => urgencyOf(b, nowMs) - urgencyOf(a, nowMs));
     const doubts: Doubt[] = [];
-    for (const watch of this.#watches.values()) {
-      if (nowMs < watch.dueAtMs) continue;
-      doubts.push(...watch.advance(peers, nowMs));
-      if (watch.isAwaited) this.probedAtMs = nowMs;
+    for (const watch of due) {
+      if (!isDue(watch)) continue;
+      const { port, name, networks, vips } = this.links.get(watch.link)!.link;
+      if (!watch.isInDoubt(nowMs)) this.#routine.spend(port, nowMs);
+      this.#send(watch.beginRound(nowMs), nowMs);
+      this.probedAtMs = nowMs;
+      if (watch.silence.misses === 0 || watch.isSpare) continue;
+      const { address, reference } = watch.target;
+      const id = `${name} ${watch.kind === 'gateway' ? address : watch.kind}`;
+      const link = { name, networks, vips };
+      doubts.push({ id, round: watch.round, link, neighbors: [reference] });
     }
-    return doubts;
+    return { doubts, evidence: this.#errands.advance(this.links, nowMs) };
   }
 
-  /** Probes the same neighbors as another firewall. @returns the results of the round before */
-  onDoubts(peer: string, doubts: readonly Doubt[], layout: Layout, nowMs: number): Evidence[] {
+  onDoubts(peer: string, doubts: readonly Doubt[], layout: Layout, nowMs: number): void {
+    const { budget, isMoveExpected } = this.#dependencies;
+    const send = (probe: Probe): boolean => {
+      const link = layout.links.get(probe.link)!;
+      const isBarred = layout.sourceFor(link, probe.address)!.isMasters && isMoveExpected();
+      if (isBarred || nowMs < budget.freeAtMs(link.port, probesPerSecond)) return false;
+      const watches = [...(this.links.get(probe.link)?.watches.values() ?? [])];
+      const mac = watches.find((it) => it.has(probe.address))?.macOf(probe.address) ?? null;
+      this.#dependencies.network.probe({ ...probe, mac });
+      budget.spend(link.port, nowMs);
+      return true;
+    };
     this.#readReplies(nowMs);
-    const evidence: Evidence[] = [];
-    for (const doubt of doubts) {
-      const { id, round } = doubt;
-      const before = this.#errands.get(`${peer} ${id}`);
-      if (before === undefined && this.#errands.size >= errandsMax) continue;
-      if (before?.round === round - 1) evidence.push({ id, round, hasReply: before.hasReply });
-      this.#errands.set(`${peer} ${id}`, this.#runErrand(doubt, layout, nowMs));
-    }
-    return evidence;
+    for (const doubt of doubts) this.#errands.onDoubt(peer, doubt, { layout, send }, nowMs);
   }
 
   onEvidence(peer: string, evidence: readonly Evidence[], nowMs: number): void {
     for (const it of evidence) {
       const [link = '', key = ''] = it.id.split(' ');
-      this.#watches.get(link)?.onEvidence(peer, key, it, nowMs);
+      this.links.get(link)?.watches.get(key)?.onEvidence(peer, it, nowMs);
     }
   }
 
-  findings(node: string, nowMs: number): Compared[] {
-    return [...this.#watches.values()].flatMap((it) => it.finding(node, nowMs) ?? []);
+  /** These hosts have answered traffic, which is as good as a reply. Only a host beyond the interface's networks speaks for a gateway. */
+  onAnswers(hosts: readonly Neighbor[], layout: Layout, nowMs: number): void {
+    for (const { link, address } of hosts) {
+      const isRemote = layout.linkWith(address)?.name !== link;
+      for (const watch of this.links.get(link)?.watches.values() ?? []) {
+        const neighbor = watch.target.address;
+        const isSameFamily = neighbor.includes(':') === address.includes(':');
+        const isMeant =
+          watch.kind !== 'gateway' || watch.has(address) || (isRemote && isSameFamily);
+        if (isMeant && watch.hasEverReplied) watch.onReply(neighbor, null, nowMs);
+      }
+    }
   }
 
-  #runErrand(doubt: Doubt, layout: Layout, nowMs: number): Errand {
-    const link = layout.counterpartOf(doubt.link);
-    const own = link?.addresses.map(hostOf) ?? [];
-    const neighbors = doubt.neighbors.filter((it) => !own.includes(it));
-    for (const address of this.#network.canProbe ? neighbors : []) {
-      const source = link && layout.sourceFor(link, address);
-      if (link && source) this.#network.probe({ link: link.name, address }, source);
-    }
-    return { round: doubt.round, atMs: nowMs, link: link?.name ?? '', neighbors, hasReply: false };
+  /** When the budget allows its next round. */
+  #probeAtMs(watch: NeighborWatch, nowMs: number): number {
+    const { budget, isMoveExpected } = this.#dependencies;
+    const link = this.links.get(watch.link)!;
+    const isBarred = watch.target.source.isMasters && isMoveExpected();
+    if (isBarred || !link.isWanted(watch)) return Number.POSITIVE_INFINITY;
+    const { port } = link.link;
+    const isInDoubt = watch.isInDoubt(nowMs);
+    const limit = isInDoubt && watch.silence.isConfirmed ? probesPerSecond : unconfirmedLimit;
+    const routineAtMs = isInDoubt ? 0 : this.#routine.freeAtMs(port, routineLimit);
+    return Math.max(watch.dueAtMs(nowMs), budget.freeAtMs(port, limit), routineAtMs);
+  }
+
+  #send(probe: Probe, nowMs: number): void {
+    this.#dependencies.network.probe(probe);
+    this.#dependencies.budget.spend(this.links.get(probe.link)!.link.port, nowMs);
   }
 
   #readReplies(nowMs: number): void {
-    const heard = new Set<string>();
-    for (const { link, address } of this.#network.replies()) {
-      this.#watches.get(link)?.onReply(address, nowMs);
-      if (this.#errands.size > 0) heard.add(`${link} ${address}`);
-    }
-    for (const [key, errand] of this.#errands) {
-      errand.hasReply ||= errand.neighbors.some((it) => heard.has(`${errand.link} ${it}`));
-      if (nowMs - errand.atMs >= silentPeerMs) this.#errands.delete(key);
+    for (const reply of this.#dependencies.network.replies()) {
+      const { address, mac } = reply;
+      const link = this.links.get(reply.link);
+      if (mac !== null) this.#onReply({ ...reply, mac }, link, nowMs);
+      else if (link?.neighbors.includes(address)) link.onOverheard(nowMs);
     }
   }
 
-  #readCounters(isMaster: boolean, nowMs: number): void {
-    const packets = isMaster && this.#watches.size > 0 ? this.#network.receivedPackets() : null;
-    let periodMs = roundMs;
-    for (const [name, watch] of this.#watches) {
-      watch.onPackets(packets?.get(name), nowMs);
-      if (packets && watch.hasSteadyTraffic) periodMs = countersPeriodMs(packets.size);
+  /** Linux replies for an address on any of its interfaces. So only the MAC address shows that a firewall is in the right VLAN. */
+  #onReply(
+    { link: name, address, mac }: Reply & { readonly mac: string },
+    link: LinkWatch | undefined,
+    nowMs: number,
+  ): void {
+    const owner = this.#layout?.firewallWith(address);
+    if (owner === undefined || owner.macs.get(address) === mac) {
+      this.#errands.onReply(name, address);
+      for (const watch of link?.watches.values() ?? [])
+        if (watch.has(address)) watch.onReply(address, mac, nowMs);
+    } else if ([...owner.macs.values()].includes(mac)) {
+      link?.watches.get('firewalls')?.onStrayReply(owner.id);
     }
-    this.#countersDueAtMs = nextBeatMs(nowMs, periodMs);
   }
 }
 
-/** It divides a round, so that they share their wake-ups. */
-function countersPeriodMs(links: number): number {
-  const doublings = Math.max(0, Math.ceil(Math.log2(links / linksPerBeacon)));
-  return Math.min(roundMs / 2, beaconMs * 2 ** doublings);
+/** A doubt that another firewall has confirmed comes first, so that one is decided before the next. */
+function urgencyOf(watch: NeighborWatch, nowMs: number): number {
+  const { misses, isConfirmed, isFailed } = watch.silence;
+  if (watch.isInDoubt(nowMs)) return 1e12 * (isConfirmed && !isFailed ? 1 + misses : 1);
+  const waitedMs = Math.min(nowMs - watch.probedAtMs, 1e9);
+  return waitedMs * (watch.kind === 'gateway' ? gatewayWeight : 1);
 }

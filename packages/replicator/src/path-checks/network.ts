@@ -1,17 +1,36 @@
 /** An interface. keepalived's virtual MAC interfaces count as their parent. */
 export interface Link {
   readonly name: string;
-  /** A `tunnel` has no ARP or neighbor discovery. */
-  readonly kind: 'ethernet' | 'bridge' | 'tunnel';
+  /** The physical port through which its frames leave. All VLANs of a trunk have the same. */
+  readonly port: string;
+  /** It uses ARP and neighbor discovery. */
+  readonly hasNeighbors: boolean;
+  readonly isTunnel: boolean;
   /** It is up, and has a carrier. */
   readonly isUp: boolean;
   /** As ADDRESS/LENGTH, with the VIPs that it has now. */
   readonly addresses: readonly string[];
+  /** By address: the MAC address that goes with it. */
+  readonly macs: ReadonlyMap<string, string>;
 }
 
 export interface Neighbor {
   readonly link: string;
   readonly address: string;
+}
+
+/** An ARP request or a neighbor solicitation. */
+export interface Probe extends Neighbor {
+  readonly source: string;
+  /** With it, the probe is a unicast, which no other host sees. */
+  readonly mac: string | null;
+  /** Otherwise the other firewalls have to receive it too. */
+  readonly isForAll: boolean;
+}
+
+export interface Reply extends Neighbor {
+  /** null if it is no reply, but another firewall's probe for that neighbor. */
+  readonly mac: string | null;
 }
 
 /** A forwarded packet as the routing code sees it: after DNAT, and before SNAT. */
@@ -35,8 +54,8 @@ export interface Route {
   /** As ADDRESS/LENGTH. */
   readonly network: string;
   readonly table: number;
-  /** `connected`: it comes with an address. `dynamic`: a routing daemon has added it. */
-  readonly origin: 'connected' | 'static' | 'dynamic';
+  /** `connected`: it comes with an address. `dynamic`: a routing daemon has added it. `lease`: DHCP or a router advertisement has. */
+  readonly origin: 'connected' | 'static' | 'dynamic' | 'lease' | 'keepalived';
   /** At least one, and all have a carrier. */
   readonly hops: readonly NextHop[];
   readonly mtu: number;
@@ -50,9 +69,12 @@ export interface Route {
 export type RouteResult = Route | 'no-route' | 'refused' | 'unknown';
 
 /** An ip rule other than the kernel's three. */
-interface RoutingRule {
-  /** As ADDRESS/LENGTH: its `from` and its `to`. */
-  readonly networks: readonly string[];
+export interface RoutingRule {
+  /** As ADDRESS/LENGTH. The length is 0 if it matches any. */
+  readonly from: string;
+  readonly to: string;
+  /** 0 if it matches any. */
+  readonly ipProtocol: number;
   /** The first and the last port of its `sport` and its `dport`. */
   readonly portRanges: readonly (readonly [number, number])[];
   readonly mark: number;
@@ -64,22 +86,26 @@ interface RoutingRule {
 
 export interface NetworkTables {
   readonly routes: readonly Route[];
-  /** The kernel has more routes than were read. */
+  /** The kernel has more routes or ip rules than were read. */
   readonly isPartial: boolean;
   readonly rules: readonly RoutingRule[];
   /** Those that the kernel has just used. */
   readonly neighbors: readonly Neighbor[];
 }
 
-/** What a firewall gets only when it takes over. */
+/** What keepalived.conf gives a firewall when it takes over. */
 export interface TakeoverAdditions {
   /** Those of keepalived.conf, each with its interface. */
   readonly vips: ReadonlyMap<string, string | null>;
+  /** Those of them that move with this traffic group. */
+  readonly groupVips: readonly string[];
   /** The networks of `virtual_routes`. */
   readonly routes: readonly string[];
   readonly hasRules: boolean;
-  /** A notify script or a hook may add anything. */
-  readonly isOpenEnded: boolean;
+  /** keepalived runs a script when it enters the state BACKUP. */
+  readonly hasBackupScript: boolean;
+  /** false until the file is known, and if one of those routes could not be read. */
+  readonly isWhole: boolean;
 }
 
 /** A firewall's interfaces, neighbors and routes. Every method may throw. */
@@ -88,14 +114,15 @@ export interface Network {
   links(): readonly Link[];
   /** The same object until something in it changes. */
   additions(): TakeoverAdditions;
-  /** By link. */
-  receivedPackets(): ReadonlyMap<string, number>;
   /** false without CAP_NET_RAW. */
   readonly canProbe: boolean;
-  /** Sends an ARP request or a neighbor solicitation. */
-  probe(neighbor: Neighbor, source: string): void;
-  /** The neighbors that have replied since the last call. */
-  replies(): Iterable<Neighbor>;
+  probe(probe: Probe): void;
+  /** From now on, `replies` has the other firewalls' probes for addresses of that family. */
+  listen(address: string): void;
+  /** Since the last call. */
+  replies(): Iterable<Reply>;
+  /** The hosts that have answered TCP traffic since the last call. That costs time for each packet, so only these interfaces are watched. */
+  answers(links: readonly string[]): Neighbor[];
   route(query: RouteQuery): RouteResult;
   readTables(): Promise<NetworkTables>;
   close(): void;

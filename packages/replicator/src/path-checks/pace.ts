@@ -1,6 +1,10 @@
 /** The period of the checks while nothing is in doubt. */
 export const roundMs = 2_000;
-/** A probe that has no reply by then is missed, and is repeated. */
+/** The period of the MASTER's probes while it forwards packets. */
+export const beatMs = 500;
+/** A probe that has no reply by then is missed. A later reply still ends the silence. */
+export const missMs = 60;
+/** A question to another firewall is repeated after this time. */
 export const retryMs = 170;
 /** Most replies are there by then. */
 export const replyMs = 10;

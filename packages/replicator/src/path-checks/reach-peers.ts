@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { encodePeerMessage, PeerMessageKind } from '../calls/messages.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import type { NodeContext } from '../log/node-context.ts';
@@ -11,6 +12,8 @@ type OwnState = Pick<StateMessage, 'wantsPaths' | 'isSound'> & { readonly summar
 /** Another firewall, as of its last message. */
 export interface ReachPeer extends Omit<StateMessage, 'kind' | 'wantsPaths'> {
   readonly atMs: number;
+  /** When `isSound` last changed. */
+  readonly soundSinceMs: number;
 }
 
 export type ReachPeersDependencies = Pick<NodeContext, 'state' | 'consensus' | 'newId'>;
@@ -36,6 +39,11 @@ export class ReachPeers {
     this.#runId = dependencies.newId();
   }
 
+  /** Those whose summary has arrived. Before that, a probe could have another firewall's MAC address. */
+  get known(): string[] {
+    return [...this.all].filter(([, it]) => it.summary !== null).map(([id]) => id);
+  }
+
   expire(nowMs: number): void {
     for (const [id, it] of this.all) if (nowMs - it.atMs >= silentPeerMs) this.all.delete(id);
   }
@@ -44,9 +52,10 @@ export class ReachPeers {
     const before = this.all.get(peer);
     const isNew = summary !== null && version !== before?.version;
     const known = isNew
-      ? { version, summary }
+      ? { version, summary: withKnownMacs(summary, before?.summary) }
       : { version: before?.version ?? '', summary: before?.summary ?? null };
-    this.all.set(peer, { ...known, knows, isSound, atMs: nowMs });
+    const soundSinceMs = before?.isSound === isSound ? before.soundSinceMs : nowMs;
+    this.all.set(peer, { ...known, knows, isSound, soundSinceMs, atMs: nowMs });
     // It has restarted, or has missed the summary.
     if (knows === '' && before?.knows !== '') this.#sent.delete(peer);
   }
@@ -92,4 +101,10 @@ export class ReachPeers {
     });
     for (const id of peers) this.#dependencies.consensus.sendDirect(id, bytes);
   }
+}
+
+/** Equal addresses stay the same object, so that this firewall's layout stays too. */
+function withKnownMacs(summary: Summary, before: Summary | null | undefined): Summary {
+  const macs = before?.macs;
+  return macs && isDeepStrictEqual(macs, summary.macs) ? { ...summary, macs } : summary;
 }

@@ -7,10 +7,12 @@ import { never } from '../role/deadlines.ts';
 import { activeOf, type ReachFacts } from '../role/state.ts';
 import { Alarm, nextBeatMs } from '../tasks.ts';
 import { ActiveSide } from './active-side.ts';
-import { type Compared, distinct, type PathStatus, statusOf } from './findings.ts';
+import { type Compared, distinct, evidenceMs, type PathStatus, statusOf } from './findings.ts';
 import { FlowFindings } from './flow-findings.ts';
 import { Layout } from './layout.ts';
+import { Hearing, hearingAsActive, linkFinding, linkGaps, versusActive } from './link-results.ts';
 import { type LinkTargets, noTargets, targetsOf, withOwnGateways } from './link-targets.ts';
+import type { LinkWatch } from './link-watch.ts';
 import { MasterFault } from './master-fault.ts';
 import { Memo } from './memo.ts';
 import {
@@ -19,19 +21,20 @@ import {
   type ReachMessage,
   type Summary,
 } from './messages.ts';
-import { NeighborChecks } from './neighbor-checks.ts';
+import { NeighborChecks, type NeighborChecksDependencies } from './neighbor-checks.ts';
 import type { Network, TakeoverAdditions } from './network.ts';
-import { replyMs, retryMs, roundMs } from './pace.ts';
+import { beatMs, replyMs, retryMs, roundMs } from './pace.ts';
 import { ReachPeers } from './reach-peers.ts';
 import { StandbyRoutes } from './standby-routes.ts';
+import { type Gap, partName, Takeovers, type TakeoversDependencies } from './takeovers.ts';
 
 /** How long a standby waits for the paths of an active node. One that sends nothing at all has the checks off. */
 const awaitMs = { silent: 1_000, otherwise: 10_000 } as const;
-/** So long after a change of the VRRP state, the notify scripts are done. */
-const scriptsDoneMs = 30_000;
-const permanentMax = 4_096;
 
-export interface ReachDependencies extends NodeContext {
+export interface ReachDependencies
+  extends NodeContext,
+    NeighborChecksDependencies,
+    Omit<TakeoversDependencies, 'onError'> {
   readonly network: Network;
   readonly activity: Activity;
   /** Of this group, and of all groups. Each is the same object until it changes, and so is `floating`. */
@@ -41,6 +44,7 @@ export interface ReachDependencies extends NodeContext {
   readonly carries: (flow: FlowFields) => boolean;
   /** Whether the table has the flows of this kernel. */
   readonly isCaptured: () => boolean;
+  readonly forwardedPackets: () => number;
 }
 
 /** Checks whether this firewall can forward one traffic group, by comparing its neighbors and routes with those of the others (ADR 22). */
@@ -55,19 +59,20 @@ export class Reach {
   readonly #alarm: Alarm;
   readonly #peers: ReachPeers;
   readonly #neighbors: NeighborChecks;
+  readonly #takeovers: Takeovers;
   readonly #memos = {
     layout: new Memo<Layout>(),
     targets: new Memo<LinkTargets>(),
     summary: new Memo<Summary>(),
   };
-  /** The networks whose routes this firewall needs as a standby too: it has had them as one, or a takeover has not brought them. */
-  readonly #permanent = new Set<string>();
   /** The last node to be active. */
   #active: string | null = null;
   #activeSide: ActiveSide | null = null;
   #standbyRoutes: StandbyRoutes;
   #plan: readonly PlannedLink[] = [];
   #targets = noTargets;
+  /** The interfaces that were checked under the active node before. */
+  #formerLinks: readonly string[] = [];
   #findings: readonly Compared[] = [];
   #summary: Summary | null = null;
   /** With these it has compared all paths of the active node. null while that is still to do. */
@@ -76,6 +81,7 @@ export class Reach {
   /** A standby has asked for all paths. */
   #isAsked = false;
   #vrrpSinceMs = 0;
+  #forwarded = { packets: 0, dueAtMs: 0 };
   #situation: string | null = null;
   #isRunning = false;
   #lastError = '';
@@ -86,7 +92,8 @@ export class Reach {
     this.#dependencies = dependencies;
     this.#alarm = new Alarm(dependencies.clock, () => this.#run());
     this.#peers = new ReachPeers(node, group, dependencies);
-    this.#neighbors = new NeighborChecks(dependencies.network);
+    this.#neighbors = new NeighborChecks(dependencies);
+    this.#takeovers = new Takeovers({ ...dependencies, onError: (it) => this.#onError(it) });
     this.#standbyRoutes = new StandbyRoutes(dependencies.network);
   }
 
@@ -108,12 +115,13 @@ export class Reach {
     this.#isRunning = true;
     this.#vrrpSinceMs = clock.nowMs();
     activity.onChange(() => {
+      this.#guarded((nowMs) => this.#followRole(nowMs));
       if (activity.mastering === wasMaster) return;
       wasMaster = activity.mastering;
       this.#vrrpSinceMs = clock.nowMs();
       // It may be MASTER only because its interfaces have just failed.
       this.facts = { ...this.facts, versusActive: 'unknown' };
-      this.#neighbors.hurry(0);
+      this.#neighbors.hurry();
       this.#alarm.set(0);
     });
     this.check();
@@ -180,27 +188,29 @@ export class Reach {
         this.#peers.onState(peer, message, nowMs);
         this.#isAsked ||= message.wantsPaths && this.#activeSide !== null;
         const isSame = message.version === before?.version && message.isSound === before.isSound;
+        // A move needs a failure that is newer than the standby's repair.
+        if (message.isSound && !before?.isSound && this.failures.length > 0)
+          this.#neighbors.hurry((it) => it.silence.isFailed);
         if (!isSame || message.wantsPaths || message.knows === '') this.#advance(nowMs);
         break;
       }
       case 'doubts': {
+        if (!this.#peers.known.includes(peer)) break;
         const doubts = withOwnGateways(message.doubts, this.#standbyRoutes.ownGateways);
-        const evidence = this.#neighbors.onDoubts(peer, doubts, this.#layout, nowMs);
-        if (evidence.length > 0) this.#peers.send([peer], { kind: 'evidence', evidence });
-        // The traffic may come here, and the same fault may have hit another interface of this firewall.
-        if (peer === this.#active && evidence.some((it) => it.hasReply)) this.#neighbors.hurry();
-        this.#alarm.set(this.#neighbors.dueAtMs);
+        this.#neighbors.onDoubts(peer, doubts, this.#layout, nowMs);
+        this.#alarm.set(this.#neighbors.dueAtMs(nowMs));
         break;
       }
       case 'evidence':
         this.#neighbors.onEvidence(peer, message.evidence, nowMs);
+        this.#alarm.set(this.#neighbors.dueAtMs(nowMs));
         break;
       case 'paths':
         if (peer === this.#active && this.#peers.all.get(peer)?.summary?.plan)
           this.#compare(peer, message, nowMs);
         break;
       case 'routes':
-        this.#activeSide?.routes.onRoutes(peer, message, this.#layout, nowMs);
+        this.#activeSide?.routes.onRoutes(peer, message, nowMs);
         this.#advance(nowMs);
     }
   }
@@ -211,54 +221,104 @@ export class Reach {
     nowMs: number,
   ): void {
     const layout = this.#layout;
-    const { counterparts } = this.#followPlan(layout);
-    const inputs = { node: this.#node, active, layout, counterparts, permanent: this.#permanent };
+    const { counterparts } = this.#followPlan(layout, nowMs);
+    const usedLinks = new Set([...this.#formerLinks, ...this.#targets.neighbors.keys()]);
+    const inputs = {
+      node: this.#node,
+      active,
+      layout,
+      counterparts,
+      usedLinks,
+      takeovers: this.#takeovers,
+    };
     const { worse, better, present } = this.#standbyRoutes.compare(paths, inputs, nowMs);
     if (worse.length + better.length > 0)
       this.#peers.send([active], { kind: 'routes', worse, better });
-    const isSettled =
-      !this.#dependencies.activity.mastering && nowMs - this.#vrrpSinceMs >= scriptsDoneMs;
-    if (isSettled) this.#notePermanent(present);
+    if (!this.#hasRole) this.#takeovers.notePresent(present, nowMs);
     if (isWhole) this.#comparedWith = layout.additions;
     const hasNews = worse.length > 0 || this.facts.isPending || this.failures.length > 0;
     if (hasNews) this.#advance(nowMs);
   }
 
-  #notePermanent(networks: readonly string[]): void {
-    for (const it of networks) if (this.#permanent.size < permanentMax) this.#permanent.add(it);
-  }
-
   get #layout(): Layout {
-    const { network, state, allVips, floating } = this.#dependencies;
+    const { network, state, activity, allVips, vips, floating } = this.#dependencies;
     const members = state.members().filter(({ id }) => id !== this.#node);
+    const macsOf = (id: string): Summary['macs'] => this.#peers.all.get(id)?.summary?.macs;
     const own = {
+      node: this.#node,
+      isMaster: activity.mastering && this.#active === this.#node,
+      canProbe: network.canProbe,
       links: network.links(),
       additions: network.additions(),
       vips: allVips(),
+      groupVips: vips(),
       floating: floating(),
     };
-    return this.#memos.layout.get(
-      [...Object.values(own), ...members.map((it) => it.addresses)],
-      () => new Layout({ ...own, others: new Map(members.map((it) => [it.id, it.addresses])) }),
-    );
+    const inputs = members.flatMap(({ id, addresses }) => [addresses, macsOf(id)]);
+    return this.#memos.layout.get([...Object.values(own), ...inputs], () => {
+      const others = members.map((it) => ({ ...it, macs: new Map(macsOf(it.id)) }));
+      return new Layout({ ...own, others });
+    });
+  }
+
+  /** Another failover manager may have put the VIPs on a node that is not active. */
+  get #hasRole(): boolean {
+    return this.#dependencies.activity.mastering || this.#layout.hasGroupVip;
+  }
+
+  #followRole(nowMs: number): void {
+    const { activity, network } = this.#dependencies;
+    const isScripted = activity.state === 'BACKUP' && network.additions().hasBackupScript;
+    const standbyRole = isScripted ? 'backup' : 'other';
+    const gaps = (): Gap[] => [
+      ...this.#standbyRoutes.gaps,
+      ...linkGaps(this.#neighbors.links.values()),
+    ];
+    const role = this.#hasRole ? 'master' : standbyRole;
+    this.#takeovers.setRole(role, gaps, nowMs);
+    this.#takeovers.advance(nowMs);
+    this.#alarm.set(this.#takeovers.dueAtMs);
   }
 
   #advance(nowMs: number): void {
-    const { activity, isCaptured } = this.#dependencies;
-    const [layout, peers] = [this.#layout, this.#peers];
+    const peers = this.#peers;
     peers.expire(nowMs);
+    this.#followRole(nowMs);
     this.#followActive(nowMs);
-    const isWhole = this.#isAsked && isCaptured();
+    const layout = this.#layout;
+    const isWhole = this.#isAsked && this.#dependencies.isCaptured();
     const paths = this.#activeSide?.advance(layout, isWhole, nowMs) ?? null;
-    this.#followPlan(layout);
-    const doubts = this.#neighbors.advance(peers.all.size, activity.mastering, nowMs);
+    this.#followPlan(layout, nowMs);
+    this.#followTraffic(layout, nowMs);
+    const { doubts, evidence } = this.#neighbors.advance(nowMs);
     this.#conclude(layout, nowMs);
     if (doubts.length > 0) peers.send(peers.all.keys(), { kind: 'doubts', doubts });
+    for (const [peer, it] of evidence) peers.send([peer], { kind: 'evidence', evidence: it });
     if (paths !== null && (isWhole || paths.length > 0)) {
       peers.send(peers.all.keys(), { kind: 'paths', paths, isWhole });
       this.#isAsked &&= !isWhole;
     }
-    this.#alarm.set(Math.min(this.#neighbors.dueAtMs, this.#activeSide?.dueAtMs(nowMs) ?? never));
+    // The traffic may come here, and the same fault may have hit another interface of this firewall.
+    if (evidence.get(this.#active ?? '')?.some((it) => it.hasReply))
+      this.#neighbors.hurry((it) => nowMs - it.probedAtMs >= beatMs && it.silence.misses === 0);
+    this.#alarm.set(this.#neighbors.dueAtMs(nowMs));
+    this.#alarm.set(this.#activeSide?.dueAtMs(nowMs) ?? never);
+  }
+
+  #followTraffic(layout: Layout, nowMs: number): void {
+    const { network, forwardedPackets } = this.#dependencies;
+    const links = [...this.#neighbors.doubtedLinks, ...this.#takeovers.unprovenLinks(nowMs)];
+    const answers = network.answers(links);
+    this.#neighbors.onAnswers(answers, layout, nowMs);
+    this.#takeovers.onAnswers(answers);
+    if (nowMs < this.#forwarded.dueAtMs) return;
+    const packets = layout.isMaster ? forwardedPackets() : 0;
+    this.#neighbors.setBusy(packets > this.#forwarded.packets);
+    this.#forwarded = { packets, dueAtMs: nextBeatMs(nowMs, roundMs) };
+    const tunnels = [...this.#neighbors.links.values()].filter((it) => it.link.isTunnel);
+    const heard = tunnels.filter((it) => it.isHeard).map((it) => partName.replies(it.link.name));
+    this.#takeovers.notePresent(heard, nowMs);
+    this.#takeovers.save();
   }
 
   #followActive(nowMs: number): void {
@@ -266,6 +326,9 @@ export class Reach {
     const active = activeOf(state.group(this.#group)) ?? this.#active;
     if (active !== this.#active) {
       this.#active = active;
+      this.#formerLinks = [...this.#targets.counterparts.values()].flatMap(
+        (it) => it.link?.name ?? [],
+      );
       this.#activeSide = active === this.#node ? this.#newActiveSide(nowMs) : null;
       this.#standbyRoutes = new StandbyRoutes(network);
       this.#comparedWith = null;
@@ -287,12 +350,13 @@ export class Reach {
     );
     const dependencies = {
       ...this.#dependencies,
+      takeovers: this.#takeovers,
       flowsVersion: (): string => {
         const { epoch, nextSequence } = this.#dependencies.state.group(this.#group);
         return `${epoch} ${nextSequence}`;
       },
       areHostsGone: (link: string): boolean =>
-        this.#neighbors.watches.get(link)?.areHostsGone === true,
+        this.#neighbors.links.get(link)?.areHostsGone === true,
       onTables: (): void => this.#alarm.set(0),
       onError: (error: unknown): void => this.#onError(error),
     };
@@ -305,19 +369,19 @@ export class Reach {
   }
 
   /** The last plan stays in force until a new active node has its own. */
-  #followPlan(layout: Layout): LinkTargets {
+  #followPlan(layout: Layout, nowMs: number): LinkTargets {
     const plan =
       this.#activeSide?.plan ??
       this.#peers.all.get(this.#active ?? '')?.summary?.plan ??
       this.#plan;
-    const peers = [...this.#peers.all.keys()];
+    const peers = this.#peers.known;
     const { ownGateways } = this.#standbyRoutes;
     this.#plan = plan;
     const inputs = [layout, plan, ...peers, ...new Set(ownGateways.map((it) => it.address))];
     const targets = this.#memos.targets.get(inputs, () =>
       targetsOf({ node: this.#node, layout, plan, peers, ownGateways }),
     );
-    if (targets !== this.#targets) this.#neighbors.setNeighbors(layout, targets.neighbors);
+    if (targets !== this.#targets) this.#neighbors.setNeighbors(layout, targets.neighbors, nowMs);
     this.#targets = targets;
     return targets;
   }
@@ -325,12 +389,13 @@ export class Reach {
   /** Turns the findings into facts for the role machine, and into a summary for the other firewalls. */
   #conclude(layout: Layout, nowMs: number): void {
     const peers = this.#peers.all;
-    const lostRoutes = this.#activeSide?.routes.findings ?? [];
-    this.#notePermanent(lostRoutes.flatMap((it) => it.network ?? []));
+    const compared = this.#linksOfActive();
+    for (const [link, theirs] of compared) if (theirs === Hearing.nothing) link.excuse();
+    const links = [...this.#neighbors.links.values()];
     const findings = distinct([
-      ...this.#neighbors.findings(this.#node, nowMs),
+      ...links.flatMap((it) => linkFinding(it, layout, this.#takeovers) ?? []),
       ...this.#targets.untested,
-      ...lostRoutes,
+      ...(this.#activeSide?.routes.findings ?? []),
       ...this.#standbyRoutes.findings,
     ]);
     const failures = findings.filter((it) => it.state === 'fails');
@@ -340,55 +405,57 @@ export class Reach {
       this.#comparedWith === null &&
       nowMs < this.#awaitingSinceMs + waitMs;
     const isPending =
-      isAwaiting || this.#standbyRoutes.isPending || this.#neighbors.isPending(peers.size);
-    const isSuccessor = (id: string): boolean =>
-      peers.get(id)!.isSound && failures.every(({ worksOn }) => worksOn.includes(id));
-    const versusActive = isAwaiting ? 'unknown' : this.#versusActive(nowMs);
-    this.failures = failures;
+      isAwaiting || this.#standbyRoutes.isPending || this.#neighbors.isPending(nowMs);
+    const isSuccessor = (id: string): boolean => {
+      const { isSound, soundSinceMs } = peers.get(id)!;
+      const freshMs = Math.max(soundSinceMs, nowMs - evidenceMs);
+      return isSound && failures.some(({ worksOn }) => (worksOn.get(id) ?? -1) >= freshMs);
+    };
     const isMaster = this.#dependencies.activity.mastering;
+    const rivalry = isMaster ? versusActive(compared, this.#vrrpSinceMs) : 'no-worse';
+    const versus = isAwaiting ? 'unknown' : rivalry;
+    this.failures = failures;
     this.masterFault.observe(failures[0], isMaster, this.#vrrpSinceMs, nowMs);
     this.#findings = findings;
     this.#setFacts({
       isPending,
       failure: failures[0]?.message ?? null,
       successors: failures.length === 0 ? [] : [...peers.keys()].filter(isSuccessor),
-      versusActive,
+      versusActive: versus,
       isActiveFailing: this.statusOf(this.#active ?? '')?.findings[0]?.state === 'fails',
     });
-    this.#summary = this.#summaryOf(findings, layout, nowMs);
+    this.#summary = this.#summaryOf(findings, layout);
     const wantsPaths = isAwaiting && this.#awaitingSinceMs !== never;
     const isSound =
       !isPending && failures.length === 0 && this.#dependencies.activity.state !== 'STOP';
     this.#peers.publish({ summary: this.#summary, wantsPaths, isSound }, nowMs);
     if (wantsPaths) this.#alarm.set(nowMs + retryMs);
-    const isBlocking = isPending || versusActive === 'unknown';
+    const isBlocking = isPending || versus === 'unknown';
     if (isBlocking && this.#neighbors.probedAtMs === nowMs) this.#alarm.set(nowMs + replyMs);
   }
 
-  #summaryOf(findings: readonly Compared[], layout: Layout, nowMs: number): Summary {
-    const { watches } = this.#neighbors;
+  #summaryOf(findings: readonly Compared[], layout: Layout): Summary {
+    const { links } = this.#neighbors;
     const plan = this.#activeSide?.plan ?? null;
-    const hearing = (plan ?? []).map(({ name }) => watches.get(name)?.hearingAsActive(nowMs) ?? 0);
-    const names = [...watches.keys()];
+    const hearing = (plan ?? []).map(({ name }) => hearingAsActive(links.get(name)));
+    const names = [...links.keys()];
     const inputs = [plan, layout, ...names, ...hearing, ...findings.map((it) => it.message)];
     return this.#memos.summary.get(inputs, () => ({
       status: statusOf(names, findings, layout.links),
       plan,
       hearing,
+      macs: layout.macs,
     }));
   }
 
-  /** VRRP runs only on interfaces with an address, so only those can explain why this firewall has become MASTER too. */
-  #versusActive(nowMs: number): ReachFacts['versusActive'] {
-    const theirs = this.#peers.all.get(this.#active ?? '')?.summary?.hearing;
-    if (theirs === undefined || !this.#dependencies.activity.mastering) return 'no-worse';
-    let lead = 0;
-    for (const [at, { link }] of [...this.#targets.counterparts.values()].entries()) {
-      const watch = link?.sources.length ? this.#neighbors.watches.get(link.name) : undefined;
-      if (watch !== undefined) lead += (theirs[at] ?? 0) - watch.hearing(this.#vrrpSinceMs, nowMs);
-    }
-    if (lead <= 0 || !this.#dependencies.network.canProbe) return 'no-worse';
-    return this.#neighbors.awaitsFirstReply ? 'unknown' : 'worse';
+  /** This firewall's interfaces to the networks of another active node, each with that node's `Hearing`. */
+  #linksOfActive(): [LinkWatch, number][] {
+    const theirs = this.#peers.all.get(this.#active ?? '')?.summary;
+    if (theirs?.plan !== this.#plan) return [];
+    return [...this.#targets.counterparts.values()].flatMap(({ link }, at) => {
+      const watch = this.#neighbors.links.get(link?.name ?? '');
+      return watch ? [[watch, theirs.hearing[at] ?? Hearing.nothing]] : [];
+    });
   }
 
   #setFacts(facts: ReachFacts): void {

@@ -3,8 +3,9 @@ import type { Layout, LocalLink } from './layout.ts';
 import type { Leg, PlannedLink } from './messages.ts';
 import type { Route, RouteResult } from './network.ts';
 import { isForwarded, isHairpin, isRoute, type Pair } from './path.ts';
+import { type Gap, type Part, partName, stateOfGap, type Takeovers } from './takeovers.ts';
 
-const mainTable = 254;
+export const mainTable = 254;
 
 /** An interface of the active node, and the standby's to the same network. */
 export interface Counterpart {
@@ -18,8 +19,9 @@ export interface ComparisonInputs {
   readonly layout: Layout;
   /** By the active node's name. */
   readonly counterparts: ReadonlyMap<string, Counterpart>;
-  /** The networks whose routes no script adds. */
-  readonly permanent: ReadonlySet<string>;
+  /** Of the standby: the interfaces that have carried traffic, under this or the last active node. */
+  readonly usedLinks: ReadonlySet<string>;
+  readonly takeovers: Pick<Takeovers, 'ownOrigin' | 'isLeftover'>;
 }
 
 /** A gateway of the standby where the active node has another one. */
@@ -32,11 +34,20 @@ export interface OwnGateway {
 export type RouteComparison =
   | {
       readonly kind: 'equal';
+      /** The names of the parts that the standby has too. */
       readonly present: readonly string[];
       readonly gateways: readonly OwnGateway[];
     }
-  | { readonly kind: 'worse'; readonly finding: PathFinding }
-  | { readonly kind: 'better' | 'unknown' };
+  | {
+      readonly kind: 'worse';
+      /** null if the standby's last takeover has proven the path. */
+      readonly finding: PathFinding | null;
+      /** Empty if it fails. */
+      readonly gaps: readonly Gap[];
+    }
+  /** The standby still has the route that the active node has lost. */
+  | { readonly kind: 'better'; readonly kept: Route }
+  | { readonly kind: 'unknown' };
 
 /** Compares how a standby routes both directions of a flow with how the active node does. It is a pure function. */
 export function compareRoutes(
@@ -45,35 +56,39 @@ export function compareRoutes(
   inputs: ComparisonInputs,
 ): RouteComparison {
   const theirs = [legs[0].result, legs[1].result] as const;
-  if (!isForwarded(theirs)) return { kind: isBetter(legs, own, inputs) ? 'better' : 'unknown' };
+  const kept = keptRouteOf(legs, own, inputs);
+  if (kept !== null && !inputs.takeovers.isLeftover(kept)) return { kind: 'better', kept };
+  if (!isForwarded(theirs) || kept !== null) return { kind: 'unknown' };
   const directions = ([0, 1] as const).map((at) => ({
     ...legs[at],
     route: theirs[at],
     own: own[at],
   }));
-  const differing = directions.filter((it) => !isSameWay(it, inputs));
+  const same = directions.filter((it) => isSameWay(it.route, it.own, inputs));
+  const judged = directions.filter((it) => !same.includes(it)).map((it) => judge(it, inputs));
   // `rp_filter` refuses one direction when the other has no route, so a refusal is the cause only by itself.
-  const missing = differing.filter((it) => it.own !== 'refused' || isVirtual(it, inputs));
+  const causes = judged.filter((it) => it.own !== 'refused' || it.state !== 'fails');
+  const lacking = (causes.length > 0 ? causes : judged).filter((it) => it.gap !== null);
   const findings = [
-    ...(missing.length > 0 ? missing : differing)
-      .filter((it) => !isVirtual(it, inputs))
-      .map((it) => routeFinding(it, directions, inputs)),
-    ...directions.flatMap((it) => (differing.includes(it) ? [] : mtuFinding(it, inputs))),
+    ...lacking.flatMap((it) => routeFinding(it, inputs)),
+    ...same.flatMap((it) => mtuFinding(it, inputs)),
   ];
-  const finding = findings.find((it) => it.state === 'fails') ?? findings[0];
-  if (finding !== undefined) return { kind: 'worse', finding };
-  const same = directions.filter((it) => !differing.includes(it));
+  const failure = findings.find((it) => it.state === 'fails');
+  if (failure !== undefined) return { kind: 'worse', finding: failure, gaps: [] };
+  if (lacking.length > 0)
+    return { kind: 'worse', finding: findings[0] ?? null, gaps: lacking.map((it) => it.gap!) };
   return {
     kind: 'equal',
-    present: same.map((it) => it.route.network),
+    present: same.flatMap(({ parts = [] }) => parts.map((it) => it.name)),
     gateways: same.flatMap(ownGatewayOf),
   };
 }
 
-/** The direction whose route the active node has lost; -1 if it has both. A refusal may be an operator's blackhole, so it does not count. */
+/** The direction whose route the active node has lost or changed; -1 if it has both. A refusal may be an operator's blackhole, so it does not count. */
 export function lostLegOf(legs: Pair<Leg>): number {
   const isLooped = isHairpin([legs[0].result, legs[1].result]);
-  return legs.findIndex(({ result }, at) => {
+  return legs.findIndex(({ result, former }, at) => {
+    if (former !== undefined) return true;
     if (!isRoute(result)) return result === 'no-route';
     return isLooped && !result.hops.some(({ link }) => link === legs[1 - at]!.query.link);
   });
@@ -90,29 +105,47 @@ interface Direction extends Leg {
   readonly own: RouteResult;
 }
 
-/** The standby still routes the flow through the interface that the active node had. */
-function isBetter(
+interface JudgedDirection extends Direction {
+  readonly state: PathFinding['state'] | 'works';
+  /** Why it is untested. */
+  readonly doubt: string;
+  /** null if keepalived.conf declares it. */
+  readonly gap: Gap | null;
+}
+
+/** The standby's route, if it still leads the way that the active node had. */
+function keptRouteOf(
   legs: Pair<Leg>,
   own: Pair<RouteResult>,
-  { counterparts }: ComparisonInputs,
-): boolean {
+  inputs: ComparisonInputs,
+): Route | null {
   const lost = lostLegOf(legs);
-  if (lost < 0 || !isForwarded(own)) return false;
+  const [leg, route] = [legs[lost], own[lost]];
+  if (leg === undefined || route === undefined || !isRoute(route)) return null;
+  if (leg.former !== undefined) return isSameWay(leg.former, route, inputs) ? route : null;
+  const { counterparts, usedLinks } = inputs;
   const former = legs[1 - lost]!.query.link;
   // If the route was gone before its first check, any interface that carries traffic will do. One for management will not.
-  const wanted = former === null ? [...counterparts.values()] : [counterparts.get(former)];
-  return own[lost]!.hops.some(({ link }) => wanted.some((it) => it?.link?.name === link));
+  const isWanted = route.hops.some(({ link }) =>
+    former === null ? usedLinks.has(link) : link === counterparts.get(former)?.link?.name,
+  );
+  return isForwarded(own) && isWanted ? route : null;
 }
 
 /** Each firewall may have its own gateway for a route. With another route, it has to be the same gateway. */
-function isSameWay({ route, own }: Direction, { counterparts }: ComparisonInputs): boolean {
-  if (!isRoute(own)) return false;
-  const isSameRoute = own.network === route.network && own.table === route.table;
-  return route.hops.some(({ link, gateway }) =>
-    own.hops.some(
-      (it) =>
-        it.link === counterparts.get(link)?.link?.name && (isSameRoute || it.gateway === gateway),
-    ),
+function isSameWay(route: Route, own: RouteResult, { counterparts }: ComparisonInputs): boolean {
+  return isRoute(own) && leadAlike(route, own, (link) => counterparts.get(link)?.link?.name);
+}
+
+/** @param rightName gives the name that `right` has for an interface of `left` */
+export function leadAlike(
+  left: Route,
+  right: Route,
+  rightName: (link: string) => string | undefined = (it) => it,
+): boolean {
+  const isSameRoute = right.network === left.network && right.table === left.table;
+  return left.hops.some(({ link, gateway }) =>
+    right.hops.some((it) => it.link === rightName(link) && (isSameRoute || it.gateway === gateway)),
   );
 }
 
@@ -128,46 +161,53 @@ function isVirtual(
   return link?.isUp === true && !link.networks.includes(route.network);
 }
 
-/** Tunnels and the bridges of containers often exist on one firewall only. */
-function isOptional({ planned, link }: Counterpart): boolean {
-  if (link === undefined) return true;
-  if (link.kind === 'ethernet' || planned.vips.length > 0) return false;
-  return !link.isUp || !link.networks.some((it) => planned.networks.includes(it));
+/** A path fails only if each of its parts would. */
+function judge(direction: Direction, inputs: ComparisonInputs): JudgedDirection {
+  const { active, counterparts, layout, takeovers } = inputs;
+  const { route, own, linkOrigin = 'unseen' } = direction;
+  if (isVirtual(direction, inputs)) return { ...direction, state: 'works', doubt: '', gap: null };
+  const { planned, link } = counterparts.get(route.hops[0]!.link)!;
+  const { name } = link ?? planned;
+  const unseen: Part = { name: partName.route(route), origin: 'unseen' };
+  const parts = link?.isUp
+    ? (direction.parts ?? [unseen])
+    : [{ name: partName.link(name), origin: linkOrigin }];
+  const gap = { names: parts.map((it) => it.name), link: name, network: route.network };
+  const states = parts.map((it) =>
+    stateOfGap(takeovers.ownOrigin(it.name), it.origin, layout.additions.isWhole),
+  );
+  const unproven = (doubt: string): JudgedDirection => ({
+    ...direction,
+    state: states.includes('works') ? 'works' : 'untested',
+    doubt,
+    gap,
+  });
+  if (own === 'unknown') return unproven('the kernel names no next hop');
+  if (isRoute(own) && own.origin === 'dynamic')
+    return unproven('its routing daemon has chosen another way');
+  const part = parts[states.findIndex((it) => it !== 'fails')];
+  if (part === undefined) return { ...direction, state: 'fails', doubt: '', gap };
+  const lack = link?.isUp ? 'it is missing' : `only ${active} has ${planned.name} set up`;
+  return unproven(`${lack}, and ${originText(part, active)}`);
 }
 
-function whyUntested(
-  { route, own }: Direction,
-  all: readonly Direction[],
-  inputs: ComparisonInputs,
-): string | null {
-  const { active, counterparts, layout, permanent } = inputs;
-  const optional = all.map((it) => counterparts.get(it.route.hops[0]!.link)!).find(isOptional);
-  if (optional !== undefined) return `only ${active} has ${optional.planned.name} set up`;
-  if (own === 'unknown') return 'the kernel names no next hop';
-  if (isRoute(own) && own.origin === 'dynamic') return 'its routing daemon has chosen another way';
-  const mayCome = layout.additions.isOpenEnded && !permanent.has(route.network);
-  return mayCome ? 'it is missing, but a script may add it at a takeover' : null;
+function originText({ origin }: Part, active: string): string {
+  if (origin === 'program') return `${active} has it from a routing daemon, a lease or a tunnel`;
+  return origin === 'unseen'
+    ? `raftwalld did not see how ${active} got it`
+    : 'it comes with the MASTER role';
 }
 
-function routeFinding(
-  direction: Direction,
-  all: readonly Direction[],
-  inputs: ComparisonInputs,
-): PathFinding {
-  const { node, counterparts } = inputs;
-  const { network, hops } = direction.route;
-  const name = counterparts.get(hops[0]!.link)?.link?.name ?? hops[0]!.link;
-  const place = { subject: 'route', interface: name, network } as const;
-  const doubt = whyUntested(direction, all, inputs);
-  if (doubt === null)
-    return {
-      ...place,
-      state: 'fails',
-      ...(direction.own === 'refused' && { rejected: true }),
-      message: differenceText(direction, inputs),
-    };
-  const message = `${node} has an untested ${routeName(network)} on ${name}: ${doubt}`;
-  return { ...place, state: 'untested', message };
+function routeFinding(direction: JudgedDirection, inputs: ComparisonInputs): PathFinding[] {
+  const { state, doubt, gap, route, own } = direction;
+  const place = { subject: 'route', interface: gap!.link, network: route.network } as const;
+  if (state === 'works') return [];
+  if (state === 'untested') {
+    const message = `${inputs.node} has an untested ${routeName(route.network)} on ${gap!.link}: ${doubt}`;
+    return [{ ...place, state, message }];
+  }
+  const message = differenceText(direction, inputs);
+  return [{ ...place, state, ...(own === 'refused' && { rejected: true }), message }];
 }
 
 function differenceText(
@@ -182,7 +222,7 @@ function differenceText(
   return `${node} rejects ${packets} that arrive on ${query.link}, but ${right}`;
 }
 
-function wayText({ network, hops, table }: Route): string {
+export function wayText({ network, hops, table }: Route): string {
   const { link, gateway } = hops[0]!;
   const via = gateway === null ? '' : ` via ${gateway}`;
   const rule = table === mainTable ? '' : ` (ip rule for table ${table})`;

@@ -9,6 +9,7 @@ import {
   type OwnGateway,
   type RouteComparison,
 } from './route-comparison.ts';
+import { type Gap, partName } from './takeovers.ts';
 
 /** The active node sends each of its paths more often than this. */
 const forgetMs = 40_000;
@@ -38,9 +39,15 @@ export class StandbyRoutes {
 
   get findings(): Compared[] {
     const untested = this.#comparisons.flatMap((it) =>
-      it.kind === 'worse' && it.finding.state === 'untested' ? { ...it.finding, worksOn: [] } : [],
+      it.kind === 'worse' && it.finding?.state === 'untested'
+        ? { ...it.finding, worksOn: new Map() }
+        : [],
     );
     return [...this.#disputes.findings, ...untested];
+  }
+
+  get gaps(): Gap[] {
+    return this.#comparisons.flatMap((it) => (it.kind === 'worse' ? it.gaps : []));
   }
 
   get ownGateways(): OwnGateway[] {
@@ -59,7 +66,7 @@ export class StandbyRoutes {
     return [...this.#known.values()].map((it) => it.comparison);
   }
 
-  /** @returns the ids of the paths that differ, and the networks whose routes are present */
+  /** @returns the ids of the paths that differ, and the names of the parts that are present */
   compare(
     paths: readonly MeasuredPath[],
     inputs: ComparisonInputs,
@@ -73,19 +80,26 @@ export class StandbyRoutes {
     // The plan may still be on its way.
     const isPlanned = ({ result }: Leg): boolean =>
       !isRoute(result) || result.hops.every(({ link }) => inputs.counterparts.has(link));
+    const kept = new Set(
+      this.#comparisons.flatMap((it) => (it.kind === 'better' ? partName.route(it.kept) : [])),
+    );
     for (const { id, legs } of paths.filter((it) => it.legs.every(isPlanned))) {
       const queries = [localQuery(legs[0]), localQuery(legs[1])] as const;
       const own = [this.#network.route(queries[0]), this.#network.route(queries[1])] as const;
-      const comparison = compareRoutes(legs, own, inputs);
+      let comparison = compareRoutes(legs, own, inputs);
+      if (comparison.kind === 'better') kept.add(partName.route(comparison.kept));
+      // The active node has traced this path after its loss, so it does not know the right way.
+      const isAfterLoss = own.some((it) => isRoute(it) && kept.has(partName.route(it)));
+      if (comparison.kind === 'worse' && isAfterLoss) comparison = { kind: 'unknown' };
       if (this.#known.size < pathsMax)
         this.#known.set(id, { queries, legs, comparison, atMs: nowMs });
       if (comparison.kind === 'better') found.better.push(id);
       if (comparison.kind === 'equal') found.present.push(...comparison.present);
-      if (comparison.kind === 'worse' && comparison.finding.state === 'fails') {
+      if (comparison.kind === 'worse' && comparison.finding?.state === 'fails') {
         found.worse.push(id);
         this.#disputes.note(
           id,
-          { ...comparison.finding, worksOn: [inputs.active] },
+          { ...comparison.finding, worksOn: new Map([[inputs.active, nowMs]]) },
           waitMsOf(legs),
           nowMs,
         );

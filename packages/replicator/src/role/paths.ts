@@ -15,7 +15,7 @@ export const noPathMemory: PathMemory = {
   isFlapping: false,
   givesWay: false,
   gaveWayAtMs: longAgo,
-  kernels: '',
+  failedAsStandby: false,
   calmAtMs: 0,
   defersSinceMs: never,
   worseAtMs: longAgo,
@@ -36,13 +36,13 @@ export function observePaths(turn: Turn, policy: ModePolicy): void {
   paths.isFailing = isFailing;
 
   // The traffic returns to a last resort by no fault of its port, so it may leave again at once.
-  // A quick reboot of its successor may never show as a lost member.
-  const hasOtherBooted = isFailing && paths.kernels !== kernelsOf(turn);
-  if (isOnlyFirewall(turn) || hasOtherBooted) paths.gaveWayAtMs = longAgo;
+  const hasResult = isFailing || !reach.isPending;
+  if (!facts.vrrp.mastering && hasResult) paths.failedAsStandby = isFailing;
+  const isLastResort = facts.vrrp.mastering && paths.failedAsStandby;
+  if (isOnlyFirewall(turn) || isLastResort) paths.gaveWayAtMs = longAgo;
   const mayMove = paths.givesWay || time.hasPassed(paths.gaveWayAtMs + calmMs);
   if (paths.givesWay && !facts.vrrp.mastering) paths.gaveWayAtMs = nowMs;
   paths.givesWay = isFailing && mayMove && hasBetterStandby(turn);
-  if (paths.givesWay) paths.kernels = kernelsOf(turn);
   const isUnsteady = paths.givesWay || paths.isFlapping || nowMs < paths.calmAtMs;
   if (isUnsteady) paths.calmAtMs = paths.failedAtMs + calmMs;
 
@@ -80,13 +80,6 @@ function hasBetterStandby({ state, facts }: Turn): boolean {
     ({ id, reachable }) =>
       reachable && facts.log.member(id)?.ready && facts.reach?.successors.includes(id),
   );
-}
-
-function kernelsOf({ facts }: Turn): string {
-  return facts.log
-    .members()
-    .map((it) => it.kernelIncarnation)
-    .join();
 }
 
 function isOnlyFirewall({ options, facts }: Turn): boolean {

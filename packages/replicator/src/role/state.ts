@@ -108,8 +108,8 @@ export interface PathMemory {
   /** This MASTER hands the traffic to a standby that works where it fails. */
   readonly givesWay: boolean;
   readonly gaveWayAtMs: number;
-  /** Of all members at that time. */
-  readonly kernels: string;
+  /** A path was failing when it was last a standby. */
+  readonly failedAsStandby: boolean;
   /** No failback begins before this time. */
   readonly calmAtMs: number;
   /** Since when this MASTER leaves the epoch to the active node, and when it last reached fewer neighbors. */

@@ -6,7 +6,7 @@ export interface PacketMeterDependencies {
   readonly clock: Clock;
   /** Whether this firewall has VIPs, whose traffic leaves with them. */
   readonly hasVips: () => boolean;
-  /** After a boot, the neighbours send to the last MASTER until a new one has announced the VIPs. */
+  /** After a boot, or while all firewalls are in FAULT, the neighbours send to the last MASTER until a new one has announced the VIPs. */
   readonly awaitsMaster: () => boolean;
 }
 

@@ -1,98 +1,133 @@
-import { expect, it } from 'vitest';
-import { NetworkModel } from '../../sim/paths/network-model.ts';
-import { gatewayAddress, newSegments } from '../../sim/paths/segment.ts';
-import { World } from '../../sim/world.ts';
-import { Layout } from '../../src/path-checks/layout.ts';
-import { NeighborChecks } from '../../src/path-checks/neighbor-checks.ts';
+import { describe, expect, it } from 'vitest';
+import { LinkSite } from '../../sim/paths/link-site.ts';
+import { runWeather } from '../../sim/paths/link-weather.ts';
 
-/** fw1 probes its neighbors, and the other firewalls only answer its doubts. So hours are cheap. */
-function probingFirewall(ids = ['fw1', 'fw2'], lanGateways: readonly string[] = []) {
-  const [world, segments] = [new World(1), newSegments()];
-  const [first, ...peers] = ids.map((id) => {
-    const model = new NetworkModel({ id, world, hasPower: true, instances: [] }, segments);
-    const network = model.open();
-    const own = { links: network.links(), additions: network.additions() };
-    const layout = new Layout({ ...own, vips: [], floating: [], others: new Map() });
-    return { id, model, layout, checks: new NeighborChecks(network) };
-  });
-  const { checks, layout, model } = first!;
-  const gateways = [gatewayAddress, ...lanGateways];
-  const wanted = Object.entries(segments).map(([name, { stations, ports }]) => {
-    const addresses = stations.map((it) => it.address);
-    const neighbors = {
-      gateways: new Map(addresses.filter((it) => gateways.includes(it)).map((it) => [it, it])),
-      hosts: addresses.filter((it) => !gateways.includes(it)),
-      firewalls: ports.slice(1).map((it) => it.address),
-    };
-    return [name, neighbors] as const;
-  });
-  checks.setNeighbors(layout, new Map(wanted));
+const uplink = { gateways: 1 };
+const failuresOf = (site: LinkSite) => [...site.failures.keys()];
 
-  const failed = new Set<string>();
-  const run = (forMs: number): void => {
-    const endMs = world.nowMs + forMs;
-    while (world.nowMs < endMs) {
-      const dueAtMs = Math.min(endMs, checks.dueAtMs);
-      world.clock.setTimer(Math.max(0, dueAtMs - world.nowMs), () => {});
-      while (world.nowMs < dueAtMs) world.clock.step();
-      const { nowMs } = world;
-      const doubts = checks.advance(peers.length, true, nowMs);
-      for (const peer of doubts.length > 0 ? peers : [])
-        checks.onEvidence(peer.id, peer.checks.onDoubts('fw1', doubts, peer.layout, nowMs), nowMs);
-      for (const it of checks.findings('fw1', nowMs))
-        if (it.state === 'fails') failed.add(it.interface);
-    }
-  };
-  return { ...segments, checks, model, failed, run };
+/** Records the probes. @returns the most that one firewall has sent in any second */
+function countProbes(site: LinkSite) {
+  const times = new Map(site.firewalls.map((it) => [it, []]));
+  site.onProbe = (firewall) => times.get(firewall).push(site.nowMs);
+  const inSecond = (all, at) => all.slice(at, at + 50).filter((it) => it <= all[at] + 1_000).length;
+  return () =>
+    Math.max(...[...times.values()].flatMap((all) => all.map((_, at) => inSecond(all, at))));
 }
 
-it('hosts that lose most replies fail nothing in half an hour', () => {
-  const { lan, failed, run } = probingFirewall();
-  for (const it of lan.stations) it.lossRate = 0.7;
-  run(1_800_000);
-  expect([...failed]).toEqual([]);
+/** @returns the time until the failure is found */
+function kill(site: LinkSite, id: string, link: string) {
+  const startMs = site.nowMs;
+  site.firewalls.find((it) => it.id === id).dead.add(link);
+  site.run(120_000, () => site.failures.size > 0);
+  expect(failuresOf(site)).toEqual([`${id} ${link}`]);
+  return site.nowMs - startMs;
+}
+
+describe('the budget of a port', () => {
+  const trunk = (count, link) => Array.from({ length: count }, () => ({ ...link, port: 'trunk' }));
+
+  it.each([
+    ['20 idle networks', trunk(20, {})],
+    ['200 networks with hosts and a gateway', [...trunk(200, { hosts: 3 }), ...trunk(1, uplink)]],
+    ['one network with three hosts', [{ hosts: 3 }]],
+  ])('P2: holds for %s, when they sleep and when the port dies', (_, links) => {
+    const site = new LinkSite({ links, firewalls: 3, isBusy: true });
+    const most = countProbes(site);
+    site.run(60_000);
+    for (const watch of site.firewalls[0].checks.links.values())
+      for (const it of watch.neighbors) site.weather.silent.add(it);
+    site.run(30_000);
+    site.weather.silent.clear();
+    site.run(60_000);
+    expect(failuresOf(site)).toEqual([]);
+    const diedAtMs = site.nowMs;
+    for (const { name } of site.firewalls[1].links) site.firewalls[1].dead.add(name);
+    site.run(30_000);
+    expect(Math.min(...site.failures.values()) - diedAtMs).toBeLessThan(9_000);
+    expect(most()).toBeLessThanOrEqual(8);
+  });
+
+  it('lets one dead VLAN of 20 be found within 10 s', () => {
+    const site = new LinkSite({ links: trunk(20, { hosts: 1 }) });
+    site.run(20_000);
+    expect(kill(site, 'fw2', 'net13')).toBeLessThan(9_000);
+  });
 });
 
-it('a gateway that has long been silent does not hasten the verdict on a dozing host', () => {
-  const { lan, model, failed, run } = probingFirewall(['fw1', 'fw2'], ['192.168.10.1']);
-  model.ports.lan.isIsolated = true;
-  run(3_000);
-  lan.stations[0]!.isSilent = true;
-  run(30_000);
-  lan.stations[1]!.lossRate = 0.6;
-  run(600_000);
-  expect([...failed]).toEqual([]);
+describe.each([
+  ['only a VIP', { ...uplink, hasOnlyVip: true }],
+  ['one MAC address for both', { ...uplink, sharesMac: true }],
+])('an interface with %s', (_, link) => {
+  it('P1, P10: the standby sends nothing, and a dead port of the MASTER is found', () => {
+    const site = new LinkSite({ links: [link], isBusy: true });
+    const senders = new Set();
+    site.onProbe = ({ id }) => senders.add(id);
+    site.run(10_000);
+    expect(kill(site, 'fw1', 'net0')).toBeLessThan(3_500);
+    expect([...senders]).toEqual(['fw1']);
+  });
+
+  it("does not fail when the gateway is down, also if the standby's port dies meanwhile", () => {
+    const site = new LinkSite({ links: [link] });
+    site.run(10_000);
+    site.weather.silent.add('10.0.0.200');
+    site.run(30_000);
+    site.firewalls[1].dead.add('net0');
+    site.run(30_000);
+    expect(failuresOf(site)).toEqual([]);
+  });
 });
 
-it('hosts that fall asleep hold nothing up while another neighbor replies', () => {
-  const { lan, checks, run } = probingFirewall();
-  run(3_000);
-  for (const it of lan.stations) it.isSilent = true;
-  run(1_250);
-  expect(checks.isPending(1)).toBe(false);
+it('a busy MASTER finds its dead port in 1.2 s, whenever it dies', () => {
+  for (let atMs = 10_000; atMs < 12_000; atMs += 70) {
+    const site = new LinkSite({ links: [uplink], isBusy: true });
+    site.run(atMs);
+    expect(kill(site, 'fw1', 'net0')).toBeLessThan(1_200);
+  }
 });
 
-it.each([
-  ['does not fail when the gateway is down for all', false],
-  ['fails within 5 s when it blocks', true],
-])('the only isolated port of three %s', (_, blocks) => {
-  const { wan, model, failed, run } = probingFirewall(['fw1', 'fw2', 'fw3']);
-  model.ports.wan.isIsolated = true;
-  run(7_000);
-  model.ports.wan.isBlocked = blocks;
-  wan.stations[0]!.isSilent = !blocks;
-  run(5_000);
-  expect([...failed]).toEqual(blocks ? ['wan'] : []);
+it('P3: a lossy link fails more slowly, and fast again when it has been clean for an hour', () => {
+  const site = new LinkSite({ links: [uplink] });
+  site.weather.loss = 0.3;
+  site.run(600_000);
+  expect(kill(site, 'fw2', 'net0')).toBeGreaterThan(5_000);
+  site.firewalls[1].dead.clear();
+  site.weather.loss = 0;
+  site.run(3_700_000);
+  site.failures.clear();
+  expect(kill(site, 'fw2', 'net0')).toBeLessThan(3_000);
 });
 
-it.each([5_000, 6_050])('a new MASTER with isolated ports probes at once, at %d ms', (atMs) => {
-  const { model, checks, run } = probingFirewall();
-  model.ports.wan.isIsolated = true;
-  run(atMs);
-  checks.hurry(0);
-  run(0.5);
-  const watch = checks.watches.get('wan')!;
-  expect(watch.awaitsFirstReply).toBe(true);
-  run(200);
-  expect(watch.hearing(atMs + 1, atMs + 200)).toBe(2);
+it('P3: nothing fails in an hour of changing weather', () => {
+  const site = new LinkSite({ links: [uplink, { hosts: 3 }], seed: 7 });
+  runWeather(site, 3_600_000, true);
+  expect(failuresOf(site)).toEqual([]);
+});
+
+it('hosts that fall asleep hold nothing up for long', () => {
+  const site = new LinkSite({ links: [{ hosts: 3 }] });
+  site.run(3_000);
+  for (const at of [10, 11, 12]) site.weather.silent.add(`10.0.0.${at}`);
+  site.run(3_000);
+  expect(site.firewalls.map(({ checks }) => checks.isPending(site.nowMs))).toEqual([false, false]);
+});
+
+describe('the only isolated port of three', () => {
+  const isolatedSite = () => {
+    const site = new LinkSite({ links: [uplink], firewalls: 3 });
+    site.firewalls[0].isolated.add('net0');
+    site.run(7_000);
+    return site;
+  };
+
+  it('does not fail when the gateway is down for all', () => {
+    const site = isolatedSite();
+    site.weather.silent.add('10.0.0.200');
+    site.run(60_000);
+    expect(failuresOf(site)).toEqual([]);
+  });
+
+  it('fails within 5 s when it blocks', () => {
+    expect(kill(isolatedSite(), 'fw1', 'net0')).toBeLessThan(5_000);
+  });
 });

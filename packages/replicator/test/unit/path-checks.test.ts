@@ -172,7 +172,7 @@ describe('nothing moves or fails', () => {
     { tags: ['long'] },
     (name) =>
       onPathSite({}, async (paths) => {
-        paths.site.networks.wan.packetRate = 50;
+        paths.site.networks.wan.hasTraffic = true;
         await flap(paths, disturbances[name], 30_000);
         expectCalm(paths);
       }),

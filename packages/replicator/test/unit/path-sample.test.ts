@@ -1,11 +1,11 @@
 import { FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
 import { FlowClasses } from '../../src/path-checks/flow-classes.ts';
-import { Layout } from '../../src/path-checks/layout.ts';
 import type { Network, Route, RouteQuery } from '../../src/path-checks/network.ts';
 import { NetworkIndex } from '../../src/path-checks/network-index.ts';
 import { PathSample } from '../../src/path-checks/path-sample.ts';
 import { type FlowSpec, flowOf, Status } from '../support/flows.ts';
+import { layoutOf } from '../support/layout.ts';
 
 function routeOf(network: string, link: string, table = 254): Route {
   return { network, table, origin: 'static', hops: [{ link, gateway: null }], mtu: 1_500 };
@@ -17,16 +17,9 @@ const routes = [
   routeOf('10.9.0.0/24', 'dmz'),
 ];
 const index = new NetworkIndex(routes.map((it) => [it.network, it]));
-const rules = [
-  { networks: [], portRanges: [], mark: 7, markMask: 255, table: 7, isVirtual: false },
-];
-const layout = new Layout({
-  links: [],
-  additions: { vips: new Map(), routes: [], hasRules: false, isOpenEnded: false },
-  vips: [],
-  floating: [],
-  others: new Map(),
-});
+const anyPacket = { from: '0.0.0.0/0', to: '0.0.0.0/0', ipProtocol: 0, portRanges: [] };
+const rules = [{ ...anyPacket, mark: 7, markMask: 255, table: 7, isVirtual: false }];
+const layout = layoutOf();
 
 it.each<[string, FlowSpec, boolean, string[]]>([
   ['to another network', { dst: '10.9.0.1' }, false, ['dmz']],

@@ -83,7 +83,7 @@ describe('explain on a witness', () => {
 it('the status names a MASTER that fails', async () => {
   const { clock, fw1, fw2 } = await watchedCluster();
   report(fw1, [finding('interface', 'wan')]);
-  await clock.advance(1_000);
+  await clock.advance(2_000);
   expect(fw1.admin.status().members[0].paths.interfaces).toEqual([{ name: 'wan', state: 'fails' }]);
   expect(fw2.health.summary).toMatch(/may lose sessions\. fw1 cannot forward on all paths\.$/);
 });
@@ -112,11 +112,8 @@ it.each(['start', 'join', 'transfer', 'drain'])(
       problem('path-failed', 'fw2', ''),
       problem('member-not-ready', 'fw2', '', { reason: 'path-pending' }),
     ];
-    const { health } = judge(
-      emptyMemory,
-      { ...facts, problems, plans: [{ kind, member: 'fw2' }] },
-      0,
-    );
+    const planned = { ...facts, problems, plans: [{ kind, member: 'fw2' }] };
+    const { health } = judge(judge(emptyMemory, planned, 0).memory, planned, 1_000);
     expect(health.problems.map(({ inProgress }) => inProgress)).toEqual([undefined, true]);
   },
 );

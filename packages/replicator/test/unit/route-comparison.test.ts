@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
-import { Layout } from '../../src/path-checks/layout.ts';
 import type { Leg } from '../../src/path-checks/messages.ts';
 import type { Link, Route, RouteResult, TakeoverAdditions } from '../../src/path-checks/network.ts';
 import { compareRoutes } from '../../src/path-checks/route-comparison.ts';
+import type { Origin, OwnOrigin } from '../../src/path-checks/takeovers.ts';
+import { layoutOf, linkOf } from '../support/layout.ts';
 
 const outward: Route = {
   network: '0.0.0.0/0',
@@ -25,27 +26,24 @@ interface Case {
   readonly own?: readonly RouteResult[];
   readonly comesWith?: Leg['comesWith'];
   readonly additions?: Partial<TakeoverAdditions>;
-  readonly permanent?: readonly string[];
+  /** How the MASTER got its outward route and interface, and what the standby knows of them. */
+  readonly origin?: Origin;
+  readonly ownOrigin?: OwnOrigin;
+  readonly former?: Route;
+  readonly isLeftover?: boolean;
   readonly wan?: Partial<Link>;
 }
 
 function verdictOf({ theirs = [], own = [], comesWith = null, ...standby }: Case): string {
-  const layout = new Layout({
-    links: [
-      { name: 'lan', kind: 'ethernet', isUp: true, addresses: ['10.0.0.2/24'] },
-      { name: 'wan', kind: 'ethernet', isUp: true, addresses: ['192.0.2.9/24'], ...standby.wan },
-    ],
-    additions: {
-      vips: new Map(),
-      routes: [],
-      hasRules: false,
-      isOpenEnded: false,
-      ...standby.additions,
-    },
-    vips: [],
-    floating: [],
-    others: new Map(),
-  });
+  const { origin = 'standby', former, isLeftover = false } = standby;
+  const links = [linkOf('lan', ['10.0.0.2/24']), linkOf('wan', ['192.0.2.9/24'], standby.wan)];
+  const layout = layoutOf(links, standby.additions);
+  const takeovers = {
+    ownOrigin: (name) => (name === 'inward' ? 'standby' : standby.ownOrigin),
+    isLeftover: () => isLeftover,
+  };
+  const outwardParts = { linkOrigin: origin, parts: [{ name: 'outward', origin }], former };
+  const inwardParts = { parts: [{ name: 'inward', origin: 'standby' }] };
   const counterparts = new Map(
     [...layout.links].map(([name, link]) => [
       name,
@@ -57,18 +55,19 @@ function verdictOf({ theirs = [], own = [], comesWith = null, ...standby }: Case
   const reply = { ...packet, source: '203.0.113.5', destination: '10.0.0.5', link: 'wan' };
   const verdict = compareRoutes(
     [
-      { query: request, result: theirs[0] ?? outward, comesWith },
-      { query: reply, result: theirs[1] ?? inward, comesWith: null },
+      { query: request, result: theirs[0] ?? outward, comesWith, ...outwardParts },
+      { query: reply, result: theirs[1] ?? inward, comesWith: null, ...inwardParts },
     ],
     [own[0] ?? outward, own[1] ?? inward],
-    { node: 'fw2', active: 'fw1', layout, counterparts, permanent: new Set(standby.permanent) },
+    { node: 'fw2', active: 'fw1', layout, counterparts, takeovers },
   );
   if (verdict.kind !== 'worse') return verdict.kind;
+  if (verdict.finding === null) return 'proven';
   return `${verdict.finding.state} ${verdict.finding.subject} ${verdict.finding.interface}`;
 }
 
 const missing: Case = { own: ['no-route', 'refused'] };
-const scripted: Case = { ...missing, additions: { isOpenEnded: true } };
+const scripted: Case = { ...missing, origin: 'role' };
 
 it.each<[string, Case, string]>([
   ['the same routes', {}, 'equal'],
@@ -86,12 +85,35 @@ it.each<[string, Case, string]>([
   ],
   ['virtual_routes', { ...missing, additions: { routes: ['0.0.0.0/0'] } }, 'equal'],
   ['only a VIP', { ...missing, comesWith: 'vip', wan: { addresses: [] } }, 'equal'],
-  ['a notify script', scripted, 'untested route wan'],
-  ['a route that no script adds', { ...scripted, permanent: ['0.0.0.0/0'] }, 'fails route wan'],
+  ['a route that comes with the role', scripted, 'untested route wan'],
   [
-    'a tunnel that is down',
-    { ...missing, wan: { kind: 'tunnel', isUp: false } },
+    'that, and a blackhole meanwhile',
+    { ...scripted, own: ['refused', 'refused'] },
     'untested route wan',
+  ],
+  ['that, and a takeover that has worked', { ...scripted, ownOrigin: 'proven' }, 'proven'],
+  ['P8: a route that it had before', { ...scripted, ownOrigin: 'standby' }, 'fails route wan'],
+  ['a route that was added by hand', { ...missing, origin: 'later' }, 'fails route wan'],
+  ['a route of unknown origin', { ...missing, origin: 'unseen' }, 'untested route wan'],
+  ['P6: a route of a routing daemon', { ...missing, origin: 'program' }, 'untested route wan'],
+  ['fewer virtual_routes', { ...missing, origin: 'keepalived' }, 'fails route wan'],
+  [
+    'a keepalived.conf that was not read in full',
+    { ...missing, origin: 'keepalived', additions: { isWhole: false } },
+    'untested route wan',
+  ],
+  [
+    'an interface that a script brings up',
+    { ...scripted, wan: { isUp: false } },
+    'untested route wan',
+  ],
+  ['an interface that is down', { ...missing, wan: { isUp: false } }, 'fails route wan'],
+  ['P9: the ip rule that the MASTER has lost', { own: [byRule], former: byRule }, 'better'],
+  ['the same new way as the MASTER', { former: byRule }, 'equal'],
+  [
+    'a route that is left from its time as MASTER',
+    { theirs: ['no-route'], isLeftover: true },
+    'unknown',
   ],
   ["a routing daemon's choice", { own: [{ ...byRule, origin: 'dynamic' }] }, 'untested route wan'],
   ['the default route that the MASTER lacks', { theirs: ['no-route'] }, 'better'],

@@ -12,6 +12,7 @@ import {
 } from '@raftwall/keepalived/conf';
 import { listText } from '@raftwall/replicator/wording';
 import type { DaemonConfig, VrrpOptions } from '../../config/index.ts';
+import { type Unit, unitOf } from '../../vrrp/unit.ts';
 import { type Finding, failed, ok, orOk } from '../host/finding.ts';
 import { timerChecks } from './keepalived-timer-checks.ts';
 
@@ -125,20 +126,6 @@ function addressChecks(
 
 function addressesOf(instances: readonly VrrpInstance[]): readonly string[] {
   return instances.flatMap(({ addresses }) => addresses.map(({ address }) => address));
-}
-
-/** What moves together with a traffic group. An instance brings its sync group along. */
-interface Unit {
-  readonly syncGroup: SyncGroup | undefined;
-  readonly instances: readonly VrrpInstance[];
-}
-
-function unitOf({ groups, instances }: KeepalivedConf, { instance: { kind, name } }: Group): Unit {
-  const syncGroup = groups.find((it) =>
-    kind === 'GROUP' ? it.name === name : it.members.includes(name),
-  );
-  const members = new Set(syncGroup?.members ?? (kind === 'GROUP' ? [] : [name]));
-  return { syncGroup, instances: instances.filter((it) => members.has(it.name)) };
 }
 
 function fifoCheck({ fifos }: KeepalivedConf, { fifo }: VrrpOptions): Finding {

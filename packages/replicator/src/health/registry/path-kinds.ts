@@ -1,4 +1,4 @@
-import type { ProblemKind } from './problem-kind.ts';
+import { momentMs, type ProblemKind } from './problem-kind.ts';
 import { unready } from './shared-causes.ts';
 
 const remedies = {
@@ -44,6 +44,7 @@ export const pathKinds = {
         causeReasons: ['forwarding', 'rp-filter'],
       },
     ],
+    showAfterMs: momentMs,
     isShared: true,
     risksSessions: true,
     check: 'members.paths',
