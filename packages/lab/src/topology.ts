@@ -50,7 +50,8 @@ const FIREWALL_SYSCTLS = {
 /** The wires: a switch with three bridges, host A on the left, host B on the right. */
 export class Topology {
   readonly #namespaces: NamespaceSet;
-  readonly #switch: Namespace;
+  /** Its ports are named after the machine and the bridge, such as `fw1-right` and `host-left`. */
+  readonly switch: Namespace;
   /** By switch port. */
   readonly #macAddresses = new Map<string, string>();
   readonly hostA: Namespace;
@@ -58,7 +59,7 @@ export class Topology {
 
   private constructor(namespaces: NamespaceSet, parts: Record<'switch' | 'a' | 'b', Namespace>) {
     this.#namespaces = namespaces;
-    this.#switch = parts.switch;
+    this.switch = parts.switch;
     this.hostA = parts.a;
     this.hostB = parts.b;
   }
@@ -145,14 +146,14 @@ export class Topology {
 
   /** Cuts or mends all wires of a firewall in one go. */
   async setLinks(index: number, state: 'up' | 'down'): Promise<void> {
-    await this.#switch.ip(
+    await this.switch.ip(
       Object.values(FIREWALL_LINKS).map((bridge) => `link set ${portName(index, bridge)} ${state}`),
     );
   }
 
   /** Cuts or mends one wire of a firewall. */
   async setLink(index: number, link: LinkName, state: 'up' | 'down'): Promise<void> {
-    await this.#switch.ip([`link set ${portName(index, link)} ${state}`]);
+    await this.switch.ip([`link set ${portName(index, link)} ${state}`]);
   }
 
   /** The switch passes no frames of a firewall, whose links keep their carrier. */
@@ -161,7 +162,7 @@ export class Topology {
     isBlocked: boolean,
     links: readonly LinkName[] = BRIDGES,
   ): Promise<void> {
-    await this.#switch.ip(
+    await this.switch.ip(
       links.map(
         (bridge) =>
           `link set ${portName(index, bridge)} ${isBlocked ? 'nomaster' : `master ${bridge}`}`,
@@ -171,17 +172,17 @@ export class Topology {
 
   /** The switch passes no frames between the wires that are isolated. */
   async isolate(index: number, link: LinkName): Promise<void> {
-    await this.#switch.ip([`link set ${portName(index, link)} type bridge_slave isolated on`]);
+    await this.switch.ip([`link set ${portName(index, link)} type bridge_slave isolated on`]);
   }
 
   /** Plugs a firewall's wire into another network, as a port in the wrong VLAN is. */
   async miswire(index: number, link: LinkName, network: LinkName): Promise<void> {
-    await this.#switch.ip([`link set ${portName(index, link)} master ${network}`]);
+    await this.switch.ip([`link set ${portName(index, link)} master ${network}`]);
   }
 
   /** The switch drops larger packets of this wire without a notice, unless the sender offloads their segmentation. */
   async setMtu(index: number, link: LinkName, bytes: number): Promise<void> {
-    await this.#switch.ip([`link set ${portName(index, link)} mtu ${bytes}`]);
+    await this.switch.ip([`link set ${portName(index, link)} mtu ${bytes}`]);
   }
 
   /**
@@ -193,7 +194,7 @@ export class Topology {
   async removeFirewall(index: number, namespace: Namespace, keepsMac = false): Promise<void> {
     if (!keepsMac) for (const bridge of BRIDGES) this.#macAddresses.delete(portName(index, bridge));
     // The kernel takes a namespace apart in the background; the ports' names must be free at once.
-    await this.#switch.ip(
+    await this.switch.ip(
       Object.values(FIREWALL_LINKS).map((bridge) => `link delete ${portName(index, bridge)}`),
     );
     this.#namespaces.delete(namespace);
@@ -229,7 +230,7 @@ export class Topology {
   async #plug(namespace: Namespace, link: Wire): Promise<void> {
     const mac = this.#macAddresses.get(link.port) ?? randomMacAddress();
     this.#macAddresses.set(link.port, mac);
-    await this.#switch.ip([
+    await this.switch.ip([
       `link add ${link.port} type veth peer name ${link.name} address ${mac} netns ${namespace.name}`,
       `link set ${link.port} master ${link.bridge} up`,
     ]);

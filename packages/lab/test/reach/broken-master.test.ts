@@ -1,39 +1,17 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { type Cluster, type Firewall, plan } from '../../src/index.ts';
 import { activeOf, Sessions, withSite } from '../routed/routed-sessions.ts';
 import { withCluster, withMachines } from '../support/with-cluster.ts';
-import { addServers, expectNamed, gatewaySite, remote, waitChecked } from './gateway-site.ts';
-
-const deadWan = (cluster: Cluster, { index }: Firewall) =>
-  cluster.topology.setBlocked(index, true, ['right']);
-
-async function expectHandOver(
-  cluster: Cluster,
-  { host = plan.hostB, fault = deadWan, withinMs = 5_000 } = {},
-) {
-  const sessions = await cluster.openSessions({ host, sessions: 40 });
-  const arrivals = await cluster.keepOpening({ targets: [{ host, port: plan.arrivalsPort }] });
-  await waitChecked(cluster);
-  // The checks learn the hosts from the traffic.
-  await sleep(3_000);
-  const master = cluster.firewall((await cluster.firewalls[0].raftwall.status()).active);
-  await fault(cluster, master);
-  const faultMs = Date.now();
-  await expectNamed(cluster, master, /eth0/);
-  await sessions.assertSurvival();
-  const { dead, establishedAtMs } = await arrivals.settle();
-  // The client may notice a little later that a connection has opened before the fault.
-  const outageMs = Math.min(...establishedAtMs.filter((it) => it > faultMs + 300)) - faultMs;
-  console.log(`traffic flows again after ${outageMs} ms`);
-  // Two standbys can both be MASTER for a moment, and the mode async may lose a connection that opens through the loser.
-  const isAtMove = (it) => Math.abs(it.establishedAtMs - faultMs - outageMs) < 50;
-  const hasRivals = cluster.firewalls.length > 2;
-  expect(dead.filter((it) => !(hasRivals && isAtMove(it)))).toEqual([]);
-  expect(outageMs).toBeLessThan(withinMs);
-  expect((await master.raftwall.status()).active).not.toBe(master.id);
-}
+import {
+  addServers,
+  deadWan,
+  expectHandOver,
+  expectNamed,
+  gatewaySite,
+  remote,
+  waitChecked,
+} from './gateway-site.ts';
 
 it('R4: a pair with advert_int 1 hands over from a dead WAN port, and does not fail back at once', () =>
   withCluster(

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keepalivedConfig } from '@raftwall/keepalived';
 import { expect } from 'vitest';
@@ -25,14 +27,15 @@ export const policyRouting = [
 /** The packets get the mark, and their conntrack entry does not. */
 const markRule = `-t mangle -A PREROUTING -d ${remote.byMark} -j MARK --set-mark 5`;
 
-/** The options of a pair whose firewalls run the `ip` commands in `lines` at each boot. */
+/** The options of a pair whose firewalls run the `ip` commands in `lines` at each boot. A function gets the firewall's number. */
 export function gatewaySite({
   lines = [defaultRoute],
+  sysctls = {},
   ipv6 = false,
   rule = markRule,
   advertIntervalMs = 300,
   priorities = [100, 100, 100],
-  edit = (text: string) => text,
+  edit = (text: string, _directory: string) => text,
   cluster = {},
 } = {}) {
   const rules = { ipv6, extra: [rule] };
@@ -61,14 +64,25 @@ export function gatewaySite({
     });
   const ownSetup = (index: number) => ({
     cluster,
-    keepalivedConf: (directory: string) => edit(confOf(index, directory)),
+    keepalivedConf: (directory: string) => edit(confOf(index, directory), directory),
     boot: async (namespace) => {
       await applyRuleset(namespace, rules);
-      await namespace.ip(lines);
+      await namespace.sysctl(sysctls);
+      await namespace.ip(typeof lines === 'function' ? lines(index) : lines);
     },
   });
   return { firewalls: 2, rules, ownSetup };
 }
+
+/** An `edit` for a WAN on which only the MASTER has the public address. VRRP runs on the LAN. */
+export const withPublicVip = (conf: string) =>
+  conf.replace(
+    'interface eth0',
+    `interface eth1\n  virtual_routes {\n    0.0.0.0/0 via ${plan.hostB}\n  }`,
+  );
+
+export const deadWan = (cluster: Cluster, { index }: Firewall) =>
+  cluster.topology.setBlocked(index, true, ['right']);
 
 export function addServers({ topology }: Cluster) {
   return topology.hostB.ip(Object.values(remote).map((it) => `address add ${it} dev lo`));
@@ -113,4 +127,64 @@ export async function expectCalm(cluster: Cluster, ms: number, work = async () =
   expect(errorsIn(statuses)).toEqual([]);
   expect(statuses.filter((it) => !it.ready).map((it) => it.notReadyReason)).toEqual([]);
   expect(moves).toEqual([]);
+}
+
+/** The MASTER gets a fault, is named, and loses the traffic without losing a session. */
+export async function expectHandOver(
+  cluster: Cluster,
+  { host = plan.hostB, fault = deadWan, withinMs = 5_000, named = /eth0/, states = undefined } = {},
+) {
+  const sessions = await cluster.openSessions({ host, sessions: 40 });
+  const arrivals = await cluster.keepOpening({ targets: [{ host, port: plan.arrivalsPort }] });
+  await waitChecked(cluster, states);
+  // The checks learn the hosts from the traffic.
+  await sleep(3_000);
+  const master = cluster.firewall((await cluster.firewalls[0].raftwall.status()).active);
+  await fault(cluster, master);
+  const faultMs = Date.now();
+  await expectNamed(cluster, master, named);
+  await sessions.assertSurvival();
+  const { dead, establishedAtMs } = await arrivals.settle();
+  // The client may notice a little later that a connection has opened before the fault.
+  const outageMs = Math.min(...establishedAtMs.filter((it) => it > faultMs + 300)) - faultMs;
+  console.log(`traffic flows again after ${outageMs} ms`);
+  // Two standbys can both be MASTER for a moment, and the mode async may lose a connection that opens through the loser.
+  const isAtMove = (it) => Math.abs(it.establishedAtMs - faultMs - outageMs) < 50;
+  const hasRivals = cluster.firewalls.length > 2;
+  expect(dead.filter((it) => !(hasRivals && isAtMove(it)))).toEqual([]);
+  expect(outageMs).toBeLessThan(withinMs);
+  expect((await master.raftwall.status()).active).not.toBe(master.id);
+}
+
+/** What tcpdump sees a firewall send, by default in 5 s, and apart from VRRP and the forwarded sessions. */
+export async function framesFrom(
+  { namespace }: Firewall,
+  link: string,
+  { seconds = 5, filter = 'not tcp and not proto 112', time = '-t' } = {},
+) {
+  const options = ['-Z', 'root', '--immediate-mode', '-ln', time, '-Q', 'out', '-i', link];
+  const child = namespace.spawn('timeout', [`${seconds}`, 'tcpdump', ...options, filter]);
+  const [frames, log] = await Promise.all([
+    textOf(child.stdout),
+    textOf(child.stderr),
+    once(child, 'exit'),
+  ]);
+  expect(log).toMatch(/packets? captured/);
+  return frames.split('\n').filter((it) => it !== '');
+}
+
+/** The switch drops that share of the frames that arrive at those ports. @returns the way to stop */
+export async function dropFrames({ topology }: Cluster, ports: string, percent: number) {
+  const input = `table bridge loss { chain drops { type filter hook prerouting priority 0;
+    iifname ${ports} numgen random mod 100 <= ${percent - 1} drop; }; }`;
+  await topology.switch.exec('nft', ['-f', '-'], { input });
+  return () => topology.switch.exec('nft', ['delete table bridge loss']);
+}
+
+/** The active node hands the traffic to that firewall, and every session goes on. */
+export async function moveTo(cluster: Cluster, target: Firewall, sessions) {
+  await cluster.holder.raftwall.command(['transfer', target.id]);
+  await expect.poll(() => cluster.holder?.id).toBe(target.id);
+  await sessions.assertSurvival(60_000);
+  await waitGreen(cluster);
 }

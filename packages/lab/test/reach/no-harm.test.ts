@@ -1,8 +1,6 @@
-import { once } from 'node:events';
-import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { type Firewall, firewallAddresses, plan, type Traffic } from '../../src/index.ts';
+import { firewallAddresses, plan, type Traffic } from '../../src/index.ts';
 import { waitGreen } from '../support/verdict.ts';
 import { sharedCluster, withCluster } from '../support/with-cluster.ts';
 import {
@@ -10,6 +8,7 @@ import {
   defaultRoute,
   defaultRoute6,
   expectCalm,
+  framesFrom,
   gatewaySite,
   remote,
   statesOn,
@@ -18,31 +17,6 @@ import {
 
 /** Longer than any check needs to fail. */
 const CALM_MS = 7_000;
-
-/** What tcpdump sees a firewall send in 5 s, apart from VRRP and the forwarded sessions. */
-async function framesFrom({ namespace }: Firewall, link: string) {
-  const words = [
-    '5',
-    'tcpdump',
-    '-Z',
-    'root',
-    '--immediate-mode',
-    '-lnt',
-    '-Q',
-    'out',
-    '-i',
-    link,
-    'not tcp and not proto 112',
-  ];
-  const child = namespace.spawn('timeout', words);
-  const [frames, log] = await Promise.all([
-    textOf(child.stdout),
-    textOf(child.stderr),
-    once(child, 'exit'),
-  ]);
-  expect(log).toMatch(/packets? captured/);
-  return frames.split('\n').filter((it) => it !== '');
-}
 
 describe('no move and no error', () => {
   let sessions: Traffic;

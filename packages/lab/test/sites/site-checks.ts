@@ -43,7 +43,7 @@ export class SiteChecks {
     const { site } = this.#state;
     const [first, ...others] = this.#cluster.firewalls as [Firewall, ...Firewall[]];
     for (const { raftwall, namespace } of this.#cluster.firewalls) raftwall.start(namespace);
-    // In the order of the systemd units. A daemon that first starts on a MASTER takes its unlisted addresses for fixed ones.
+    // In the order of the systemd units. A daemon that first starts on a MASTER takes the addresses of scripts for fixed ones.
     await waitFor(`${first.id} is up`, () => first.raftwall.status());
     first.keepalived.start(first.namespace);
     await this.settled();
