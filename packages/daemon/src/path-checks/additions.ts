@@ -1,7 +1,7 @@
 import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import type { TakeoverAdditions } from '@raftwall/replicator';
+import { unitOf } from '../config/keepalived-unit.ts';
 import type { DaemonConfig } from '../config/options.ts';
-import { unitOf } from '../vrrp/unit.ts';
 import type { JoinedVrrp } from '../vrrp/vrrp.ts';
 
 const unknown: TakeoverAdditions = {

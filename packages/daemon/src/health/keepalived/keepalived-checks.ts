@@ -12,7 +12,7 @@ import {
 } from '@raftwall/keepalived/conf';
 import { listText } from '@raftwall/replicator/wording';
 import type { DaemonConfig, VrrpOptions } from '../../config/index.ts';
-import { type Unit, unitOf } from '../../vrrp/unit.ts';
+import { type Unit, unitOf } from '../../config/keepalived-unit.ts';
 import { type Finding, failed, ok, orOk } from '../host/finding.ts';
 import { timerChecks } from './keepalived-timer-checks.ts';
 

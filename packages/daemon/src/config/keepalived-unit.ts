@@ -1,5 +1,5 @@
 import type { KeepalivedConf, SyncGroup, VrrpInstance } from '@raftwall/keepalived/conf';
-import type { TrafficGroupOptions } from '../config/vrrp-options.ts';
+import type { TrafficGroupOptions } from './vrrp-options.ts';
 
 /** What moves together with a traffic group. An instance brings its sync group along. */
 export interface Unit {
