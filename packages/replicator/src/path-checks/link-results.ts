@@ -53,8 +53,8 @@ export function versusActive(
     const watches = [...link.watches.values()].filter((it) => link.isWanted(it));
     const isHeard = link.some((it) => it.isReplying && it.repliedAtMs >= sinceMs);
     // On a trunk, the first VLANs stand for those that wait for their turn.
-    const hasResult = watches.some((it) => it.probedAtMs >= sinceMs || it.silence.misses > 0);
-    if (!isHeard && !hasResult) continue;
+    const isProbed = watches.some((it) => it.isAwaited || it.silence.misses > 0);
+    if (!isHeard && !isProbed) continue;
     lead += theirs - (isHeard ? Hearing.replies : Hearing.nothing);
     isAwaited ||= watches.some((it) => it.isAwaited && it.silence.misses === 0);
   }

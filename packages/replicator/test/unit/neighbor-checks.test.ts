@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { LinkSite } from '../../sim/paths/link-site.ts';
 import { runWeather } from '../../sim/paths/link-weather.ts';
+import { Hearing, versusActive } from '../../src/path-checks/link-results.ts';
 
 const uplink = { gateways: 1 };
 const failuresOf = (site: LinkSite) => [...site.failures.keys()];
@@ -110,6 +111,18 @@ it('hosts that fall asleep hold nothing up for long', () => {
   for (const at of [10, 11, 12]) site.weather.silent.add(`10.0.0.${at}`);
   site.run(3_000);
   expect(site.firewalls.map(({ checks }) => checks.isPending(site.nowMs))).toEqual([false, false]);
+});
+
+it('a second MASTER waits for a probe that it had sent just before its takeover', () => {
+  const site = new LinkSite({ links: [uplink] });
+  const second = site.firewalls[1];
+  site.run(3_000);
+  second.dead.add('net0');
+  site.run(1_020);
+  const links = [[second.checks.links.get('net0'), Hearing.replies]];
+  expect(versusActive(links, 4_020)).toBe('unknown');
+  site.run(100);
+  expect(versusActive(links, 4_020)).toBe('worse');
 });
 
 describe('the only isolated port of three', () => {
