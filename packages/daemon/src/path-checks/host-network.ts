@@ -71,7 +71,7 @@ export class HostNetwork implements Network {
     };
     for (const socket of this.#sockets.values()) {
       socket.receive({
-        onReply: (index, address, mac) => add(index, address, macText(mac)),
+        onReply: add,
         onRequest: (index, address) => add(index, address, null),
       });
     }
@@ -126,8 +126,4 @@ export class HostNetwork implements Network {
 
 function macBytes(mac: string): Uint8Array {
   return Buffer.from(mac.replaceAll(':', ''), 'hex');
-}
-
-function macText(mac: Buffer): string {
-  return mac.toString('hex').replace(/..(?!$)/g, '$&:');
 }

@@ -1,4 +1,5 @@
 import { AF_INET } from '../constants.ts';
+import { macText } from '../socket/ip-address.ts';
 import { addressAt } from './kernel-route.ts';
 import {
   arp,
@@ -13,8 +14,8 @@ import { PacketSocket, toThisHost } from './packet-socket.ts';
 const trailer = Buffer.from('rftw');
 
 export interface NeighborListener {
-  /** Also for the replies to the kernel's own requests. `mac` is valid only during the call. */
-  onReply(interfaceIndex: number, address: string, mac: Buffer): void;
+  /** Also for the replies to the kernel's own requests. */
+  onReply(interfaceIndex: number, address: string, mac: string): void;
   /** Another firewall has asked for that address. */
   onRequest(interfaceIndex: number, address: string): void;
 }
@@ -58,7 +59,7 @@ export class NeighborSocket {
     this.#socket.receive((packet, length, interfaceIndex, mac) => {
       if (length < replyLength) return;
       if (replyBytes.every(([offset, value]) => packet[offset] === value))
-        listener.onReply(interfaceIndex, addressAt(packet, family, replierAt), mac);
+        listener.onReply(interfaceIndex, addressAt(packet, family, replierAt), macText(mac));
       else listener.onRequest(interfaceIndex, addressAt(packet, family, targetAt));
     });
   }
