@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Firewall, firewallAddresses, plan, waitFor } from '@raftwall/lab';
-import type { Benchmark, Options, Sample } from '../benchmark.ts';
+import type { Benchmark, Options, Sample, Side } from '../benchmark.ts';
 import { Lab } from '../lab/lab.ts';
 import { rest } from './idle.ts';
 
@@ -17,11 +17,12 @@ The control runs beside it, and is the same site with \`cluster.pathChecks: off\
     { key: 'addedActive', title: 'added on the active node, % of a core', isMean: true },
     { key: 'addedStandby', title: 'added on the standby, % of a core', isMean: true },
   ],
-  sides: ['raftwall'],
+  sides: ['raftwall', 'release'],
+  showsRelease: true,
   settings: ['seconds', 'warm-up'],
-  measure: (_, options) =>
-    withSite('off', options, (control) =>
-      withSite('move', options, (lab) => compare(lab, control, options)),
+  measure: (side, options) =>
+    withSite(side, 'off', options, (control) =>
+      withSite(side, 'move', options, (lab) => compare(lab, control, options)),
     ),
 };
 
@@ -42,6 +43,7 @@ async function compare(lab: Lab, control: Lab, options: Options): Promise<Sample
 }
 
 function withSite(
+  side: Side,
   pathChecks: 'move' | 'off',
   options: Options,
   work: (lab: Lab) => Promise<Sample[]>,
@@ -51,7 +53,7 @@ function withSite(
   const sections = { cluster: { name: 'lab', members, virtualAddresses, pathChecks } };
   const profile = pathChecks === 'off' ? null : options.profile;
   return Lab.use(
-    'raftwall',
+    side,
     { ...options, profile, cluster: { firewalls: 2, sections } },
     async (lab) => {
       await addNetworks(lab);

@@ -41,7 +41,7 @@ async function amidOpenings({ traffic }: Sessions, step: () => Promise<void>): P
   expect(dead, `of ${established} new connections`).toBe(0);
 }
 
-it('from the previous release, members are upgraded one after the other, the active one last, and no session is lost', async ({
+it('from the previous release, members are upgraded one after the other, the active one last, with one move and no lost session', async ({
   skip,
 }) => {
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
@@ -58,6 +58,9 @@ it('from the previous release, members are upgraded one after the other, the act
       const last = await cluster.waitActive();
       const { featureLevel: olderLevel } = await last.raftwall.status();
       const others = cluster.firewalls.filter((firewall) => firewall !== last);
+      const newMasters: string[] = [];
+      for (const it of cluster.firewalls)
+        it.on('virtualAddress', (isPresent) => isPresent && newMasters.push(it.id));
       const running = Object.fromEntries(cluster.firewalls.map(({ id }) => [id, version]));
       for (const firewall of others) {
         await amidOpenings(sessions, () => upgrade(cluster, firewall));
@@ -70,6 +73,7 @@ it('from the previous release, members are upgraded one after the other, the act
         await sessions.mark();
         await sessions.expectAllSurvive([await cluster.waitActive()]);
       }
+      expect(newMasters).toEqual([]);
       await amidOpenings(sessions, () => upgrade(cluster, last));
       await waitFor('all members have agreed on the new level', async () =>
         (await levels(cluster)).every((level) => level === ownFeatureLevel) ? true : null,
@@ -80,6 +84,9 @@ it('from the previous release, members are upgraded one after the other, the act
       await tablesAgree(cluster);
       await sessions.mark();
       await sessions.expectAllSurvive([active]);
+      // Both standbys may answer the drain at once, and VRRP then chooses one.
+      expect(newMasters).not.toContain(last.id);
+      expect(newMasters).toEqual([...new Set(newMasters)]);
       await sessions.close();
     },
     prepare,
