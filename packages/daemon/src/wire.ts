@@ -108,7 +108,7 @@ class WiredNode implements RunningNode {
     const storage = await openStorage(wiring, () => this.#joinHost());
     await updateLiveMarker(this.#config, process.env);
     const host = this.#host;
-    if (host !== null) await wiring.joinGate.start(host.addresses.current());
+    if (host !== null) await wiring.joinGate.start(host.addresses.current(), host.vrrp.lastConf());
     const log = new SegmentLogStore(segmentLogOptions(this.#config), {
       fileSystem: wiring.seams.fileSystem,
       metrics: wiring.metrics.log,

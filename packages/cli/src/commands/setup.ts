@@ -21,13 +21,8 @@ import { EXIT } from '../exit-codes.ts';
 import type { OwnSettings } from '../setup/config-text.ts';
 import { conntrackdPorts, conntrackdSections } from '../setup/conntrackd.ts';
 import { Issuer } from '../setup/issuer.ts';
-import {
-  asMember,
-  inspectMachine,
-  type Machine,
-  readConfig,
-  requireRoot,
-} from '../setup/machine.ts';
+import { asMember, inspectMachine, type Machine, requireRoot } from '../setup/machine.ts';
+import { readConfig } from '../setup/member-config.ts';
 import { FAST_BAND, USUAL_BAND } from '../setup/placement.ts';
 import { explained, planFirewall, planNode, readKeepalived } from '../setup/plan.ts';
 import { type CommonOptions, carryOut, type Setup } from '../setup/procedure.ts';

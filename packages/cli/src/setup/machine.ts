@@ -1,12 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
-import {
-  canonicalIp,
-  type DaemonConfig,
-  readConfigFile,
-  withSettingsCopy,
-} from '@raftwall/daemon/config';
+import { canonicalIp, type DaemonConfig } from '@raftwall/daemon/config';
 import { thisHost } from '@raftwall/daemon/host-checks';
 import { type FileRights, KeepalivedProcess, type PkiFiles } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
@@ -102,16 +97,6 @@ async function accountOf(nameOrUid: string): Promise<Pick<Machine, 'user' | 'own
   const [user = '', , uid, gid] = entry.split(':');
   const isSelf = Number(uid) === process.getuid?.();
   return { user, owner: isSelf ? undefined : { uid: Number(uid), gid: Number(gid) } };
-}
-
-export function readConfig({ configFile }: Machine): ReturnType<typeof readConfigFile> {
-  return readConfigFile(configFile)
-    .then(withSettingsCopy)
-    .catch((cause: Error) => {
-      throw new CommandError(`${configFile}: ${cause.message}`, 'Fix the file, or move it away.', {
-        cause,
-      });
-    });
 }
 
 export function requireRoot(options: MachineOptions & { readonly dryRun?: boolean }): void {

@@ -4,13 +4,8 @@ import { type DaemonConfig, decodeText, withPlainSpaces } from '@raftwall/daemon
 import { isMap, parseDocument } from 'yaml';
 import { CommandError } from '../errors.ts';
 import type { FileChange } from '../setup/file-changes.ts';
-import {
-  asMember,
-  inspectMachine,
-  type Machine,
-  type MachineOptions,
-  readConfig,
-} from '../setup/machine.ts';
+import { asMember, inspectMachine, type Machine, type MachineOptions } from '../setup/machine.ts';
+import { readConfig } from '../setup/member-config.ts';
 
 export interface Member {
   readonly config: DaemonConfig;

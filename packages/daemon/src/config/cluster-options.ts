@@ -93,7 +93,7 @@ export const clusterFields = {
     'move',
   ),
   virtualAddresses: defaulted(
-    'The virtual IPs (VIPs). Required with `vrrp`. Use the same order on all members and add new ones at the end: `raftwall keepalived-config` derives the VRRP router ids from the order.',
+    'The virtual IPs (VIPs) that another failover manager moves, or that `raftwall keepalived-config` should write. raftwalld reads those of keepalived.conf itself. Use the same order on all members and add new ones at the end: `raftwall keepalived-config` derives the VRRP router ids from the order.',
     list(virtualAddress, { min: 0, max: VIRTUAL_ADDRESSES_MAX }),
     [],
   ),

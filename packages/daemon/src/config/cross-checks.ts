@@ -99,14 +99,11 @@ function checkApi(draft: DraftConfig, faults: Faults): void {
 }
 
 function checkVirtualAddresses(draft: DraftConfig, faults: Faults): void {
-  const { cluster, vrrp, node, api } = draft;
+  const { cluster, node, api } = draft;
   const placements = cluster?.virtualAddresses;
   if (placements === undefined) return;
   const addresses = bareAddresses(placements);
   const at = ['cluster', 'virtualAddresses'];
-  if (vrrp && addresses.length === 0) {
-    faults.add(at, 'is missing, but vrrp is configured', 'the virtual IPs of keepalived');
-  }
   // Only a link-local address can be on several interfaces.
   const entries = placements.map(({ address, device }) =>
     isLinkLocal(address) ? placementText({ address, device, prefixLength: null }) : address,

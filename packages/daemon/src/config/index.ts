@@ -2,6 +2,7 @@
 export { TCP_STATE_NAMES } from './capture-options.ts';
 export { TIMING_PROFILES, VIRTUAL_ADDRESSES_MAX } from './cluster-options.ts';
 export { FILE_BYTES_MAX, type LoadedConfig, parseConfig, readConfigFile } from './config-file.ts';
+export { withMasterVips } from './declared-vips.ts';
 export { ConfigError, formatFault } from './fault.ts';
 export {
   canonicalIp,

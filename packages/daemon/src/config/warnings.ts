@@ -123,22 +123,14 @@ function shadowWarnings({ kernel, node, peers }: DaemonConfig): ConfigWarning[] 
 function groupWarnings({ cluster, vrrp }: DaemonConfig): ConfigWarning[] {
   const groups = vrrp?.groups ?? [];
   if (groups.length < 2) return [];
-  const bare = groups.filter(({ virtualAddresses }) => virtualAddresses.length === 0);
   const loose = cluster.virtualAddresses.filter(
     (address) => !groups.some((group) => group.virtualAddresses.includes(address)),
   );
-  return [
-    ...bare.map(({ name }) => ({
-      found: `the group ${name} of vrrp.groups has no virtual IP`,
-      meaning: 'after a restart raftwalld cannot detect that it is MASTER, and gives the group up',
-      remedy: 'list the VIPs in its virtualAddresses',
-    })),
-    ...loose.map((address) => ({
-      found: `${address} belongs to no group of vrrp.groups`,
-      meaning: 'when this VIP is lost, every group suspends its deletes',
-      remedy: 'list it in the virtualAddresses of its group',
-    })),
-  ];
+  return loose.map((address) => ({
+    found: `${address} belongs to no group of vrrp.groups`,
+    meaning: 'when this VIP is lost, every group suspends its deletes',
+    remedy: 'list it in the virtualAddresses of its group',
+  }));
 }
 
 /**

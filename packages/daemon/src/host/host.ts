@@ -1,5 +1,6 @@
 import { releaseFreeMemory } from '@raftwall/netlink';
 import type { DataChannel, FromDataThread, ToDataThread } from '@raftwall/replicator/data-loop';
+import { withDeclaredVips } from '../config/declared-vips.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import { DataThread } from '../data-thread/data-thread.ts';
 import { LocalAddresses } from '../kernel/addresses.ts';
@@ -66,6 +67,7 @@ export async function joinHost(
   stops.push(async () => steered.steering?.stop());
   const vrrp = await joinVrrp(config, addresses, logger);
   stops.push(() => vrrp.stop());
+  if (steered.steering) steered.steering.config = withDeclaredVips(config, vrrp.lastConf());
   const failoverManager = apply && config.failover ? new HookRunner(config.failover) : null;
   stops.push(async () => failoverManager?.stop());
   // The cluster settings may replace the steering, and the newest one has to be stopped.

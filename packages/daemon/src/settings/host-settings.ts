@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import { deleteTable } from '@raftwall/netlink';
 import { STEERING_FAMILIES, STEERING_TABLE } from '@raftwall/netlink/constants';
 import { prepareRules, type Replicator } from '@raftwall/replicator';
+import { withDeclaredVips } from '../config/declared-vips.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import type { Host } from '../host/host.ts';
 import { kernelOptions, liveOptions, replicationOptions } from '../part-options.ts';
@@ -15,8 +17,11 @@ export class HostSettings {
   readonly #host: Host;
   readonly #replicator: Replicator;
   readonly #logger: Logger;
+  /** The steering and the replicator have the VIPs of both. */
+  #applied: { readonly config: DaemonConfig; readonly conf: KeepalivedConf | null };
 
-  constructor(host: Host, replicator: Replicator, logger: Logger) {
+  constructor(config: DaemonConfig, host: Host, replicator: Replicator, logger: Logger) {
+    this.#applied = { config, conf: null };
     this.#host = host;
     this.#replicator = replicator;
     this.#logger = logger;
@@ -43,20 +48,41 @@ export class HostSettings {
     await this.#steer(config);
     await host.queueKeeper.follow(config);
     host.vrrp.setVips(config);
-    this.#replicator.reconfigure(liveOptions(config));
+    this.#reconfigure(config);
     await host.thread.ping();
     await host.queueKeeper.removeUnused();
   }
 
+  /** keepalived.conf may have other VIPs now. */
+  poll(): void {
+    const { config, conf } = this.#applied;
+    const newest = this.#host.vrrp.lastConf();
+    if (newest === conf) return;
+    const isSame = isDeepStrictEqual(
+      withDeclaredVips(config, conf),
+      withDeclaredVips(config, newest),
+    );
+    if (isSame) this.#applied = { config, conf: newest };
+    else this.#reconfigure(config);
+  }
+
+  #reconfigure(config: DaemonConfig): void {
+    const { vrrp, steering } = this.#host;
+    this.#applied = { config, conf: vrrp.lastConf() };
+    const withVips = withDeclaredVips(config, vrrp.lastConf());
+    if (steering !== null) steering.config = withVips;
+    this.#replicator.reconfigure(liveOptions(withVips));
+  }
+
   #openSteering(config: DaemonConfig): Promise<HostSteering | null> {
-    const { addresses, ruleset } = this.#host;
-    return HostSteering.open(config, { monitor: addresses.monitor, ruleset, logger: this.#logger });
+    const { addresses, ruleset, vrrp } = this.#host;
+    const host = { monitor: addresses.monitor, ruleset, logger: this.#logger };
+    return HostSteering.open(withDeclaredVips(config, vrrp.lastConf()), host);
   }
 
   async #steer(config: DaemonConfig): Promise<void> {
     const host = this.#host;
     const old = host.steering;
-    if (old !== null) old.config = config;
     if (isDeepStrictEqual(old?.sides ?? null, sidesOf(config))) return;
     host.steering = await this.#openSteering(config);
     this.#replicator.parts.firewall!.setSteering(host.steering);
@@ -76,8 +102,8 @@ export class HostSettings {
       (it) => !running.cluster.virtualAddresses.includes(it),
     );
     for (const { name } of config.vrrp?.groups ?? []) {
-      const vips = vipsOf(config, name);
-      if (isDeepStrictEqual(vips, vipsOf(running, name))) continue;
+      const vips = vipsOf(config, vrrp.lastConf(), name);
+      if (isDeepStrictEqual(vips, vipsOf(running, vrrp.lastConf(), name))) continue;
       const present = addresses.virtual(vips).current();
       const isMaster = vrrp.portsOf(name).activity.mastering;
       if (isMaster && present.length === 0)
@@ -91,16 +117,8 @@ export class HostSettings {
           `cluster.virtualAddresses: ${own} is an address of this firewall, which keepalived does not move`,
         );
     }
-    const removed = running.cluster.virtualAddresses.filter(
-      (it) => !config.cluster.virtualAddresses.includes(it),
-    );
-    return [
-      ...added
-        .filter((vip) => isKept(vip) === false)
-        .map((vip) => `${vip} is not in keepalived.conf yet. Add it there, and reload keepalived`),
-      ...removed
-        .filter(isKept)
-        .map((vip) => `${vip} is no longer listed, but keepalived.conf still has it`),
-    ];
+    return added
+      .filter((vip) => isKept(vip) === false)
+      .map((vip) => `${vip} is not in keepalived.conf yet. Add it there, and reload keepalived`);
   }
 }

@@ -45,7 +45,9 @@ export class SharedState {
     this.#dependencies = dependencies;
     this.#log = new SharedLog(member);
     this.#host =
-      host && member instanceof Replicator ? new HostSettings(host, member, logger) : null;
+      host && member instanceof Replicator
+        ? new HostSettings(running.current, host, member, logger)
+        : null;
     this.sets = new ReplicatedSets(
       {
         node: id,
@@ -113,6 +115,7 @@ export class SharedState {
   /** Old revisions in a replayed log are skipped. */
   poll(): void {
     const { running, member } = this.#dependencies;
+    this.#host?.poll();
     if (member.isCaughtUp) void running.follow(this.#newest);
     void this.sets.poll();
   }

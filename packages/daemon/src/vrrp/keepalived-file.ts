@@ -24,6 +24,11 @@ export function keepalivedFile(
 ): string {
   const { vrrp, cluster, node } = config;
   if (vrrp === null) throw new KeepalivedConfigError('the configuration has no section vrrp');
+  const bare = vrrp.groups.find(({ virtualAddresses }) => virtualAddresses.length === 0);
+  if (bare !== undefined)
+    throw new KeepalivedConfigError(
+      `cluster.virtualAddresses lists no VIP for ${bare.instance.name}. Add the VIPs that keepalived should move`,
+    );
   const index = cluster.members.findIndex(({ id }) => id === node.id) + 1;
   const placed = placeAddresses(cluster.virtualAddressPlacements, interfaces);
   const text = keepalivedConfig({

@@ -47,6 +47,11 @@ export class KeepalivedWatch {
     return this.isRunning && this.#rules.size > 0 ? this.#conf : null;
   }
 
+  /** Also while keepalived is stopped, or its file has an error. */
+  get lastConf(): KeepalivedConf | null {
+    return this.#conf;
+  }
+
   /** @returns null if that is not known, or if keepalived does not use the file */
   ruleOf(trackFile: string): PriorityRule | null {
     return this.#rules.get(trackFile) ?? null;

@@ -15,6 +15,7 @@ import {
   policyOf,
   readinessDefaults,
 } from '@raftwall/replicator';
+import { withMasterVips } from '../config/declared-vips.ts';
 import type { DaemonConfig, TrafficGroupOptions, VrrpOptions } from '../config/options.ts';
 import { KeepalivedEffects } from '../health/keepalived/keepalived-effects.ts';
 import { keepalivedProblems } from '../health/keepalived/keepalived-health.ts';
@@ -41,6 +42,8 @@ export interface JoinedVrrp {
   problems(): readonly Problem[];
   /** As of the last call of `problems`. */
   conf(): KeepalivedConf | null;
+  /** The same, also while keepalived is stopped or the file has an error. */
+  lastConf(): KeepalivedConf | null;
   /** keepalived has reported a state, and `problems` last found it stopped. */
   onStarted(listener: () => void): void;
   stop(): Promise<void>;
@@ -136,6 +139,7 @@ export async function joinVrrp(
       return keepalivedProblems({ ...options, isTrial: !config.kernel.apply }, checked);
     },
     conf: () => watch.conf,
+    lastConf: () => watch.lastConf,
     onStarted: (listener) => void startListeners.push(listener),
     stop: async () => {
       for (const group of groups.values()) group.stop();
@@ -149,10 +153,12 @@ function joinGroup(
   { mode, groups, advertIntervalMs }: VrrpOptions,
   host: GroupHost,
 ): JoinedGroup {
-  const { virtualAddresses } = group;
   const { fifo: lines, watch, addresses, logger } = host;
   const instance = vrrpName(group, groups.length === 1);
-  let source = addresses.virtual(vipsOf(host.config, group.name));
+  let [config, conf] = [host.config, watch.lastConf];
+  const firstVips = vipsOf(config, conf, group.name);
+  const virtualAddresses = firstVips.map(({ address }) => address);
+  let source = addresses.virtual(firstVips);
   const present: AddressSource = { ...source, current: () => source.current() };
   const follower = new VrrpFollower({ instance, virtualAddresses }, { lines, addresses: present });
   const stopLogging = logChanges(group.name, follower, present, logger);
@@ -168,7 +174,14 @@ function joinGroup(
   const [activity, meter] = [new VrrpActivity(follower), new PriorityMeter()];
   lines.on('line', (line) => meter.onLine(line, performance.now()));
   const observer = observeEffects(group.trackFile, trackFile, host);
+  const setVips = (next: DaemonConfig): void => {
+    [config, conf] = [next, watch.lastConf];
+    const vips = vipsOf(config, conf, group.name);
+    source = addresses.virtual(vips);
+    follower.setVirtualAddresses(vips.map(({ address }) => address));
+  };
   const poll = (): void => {
+    if (conf !== watch.lastConf) setVips(config);
     const rule = watch.ruleOf(group.trackFile);
     const file = { value: trackFile.value(), ageMs: trackFile.ageMs() };
     meter.poll(
@@ -186,11 +199,7 @@ function joinGroup(
   return {
     ports: { activity, readinessSink },
     poll,
-    setVips: (config) => {
-      const vips = vipsOf(config, group.name);
-      source = addresses.virtual(vips);
-      follower.setVirtualAddresses(vips.map(({ address }) => address));
-    },
+    setVips,
     trackFile: group.trackFile,
     effects: observer.effects,
     writeError: () => readinessSink.error,
@@ -227,10 +236,13 @@ function observeEffects(
   return { effects, poll, stop: () => accesses.close() };
 }
 
+/** Those whose presence shows that this firewall is the group's MASTER. */
 export function vipsOf(
-  { cluster, vrrp }: DaemonConfig,
+  config: DaemonConfig,
+  conf: KeepalivedConf | null,
   group: string,
 ): DaemonConfig['cluster']['virtualAddressPlacements'] {
+  const { cluster, vrrp } = withMasterVips(config, conf);
   const own = vrrp?.groups.find(({ name }) => name === group)?.virtualAddresses;
   return cluster.virtualAddressPlacements.filter(({ address }) => own?.includes(address));
 }
@@ -278,6 +290,7 @@ function withoutVrrp(): JoinedVrrp {
     setVips: () => undefined,
     problems: () => [],
     conf: () => null,
+    lastConf: () => null,
     onStarted: () => undefined,
     stop: () => Promise.resolve(),
   };

@@ -1,5 +1,6 @@
 import { errnoName, kernelIncarnation } from '@raftwall/netlink';
 import { type LocalDisk, Replicator, ReplicatorCounters, Witness } from '@raftwall/replicator';
+import { withDeclaredVips } from '../config/declared-vips.ts';
 import type { MemberComparison } from '../health/compare/member-comparison.ts';
 import { readFirewallFacts, readWitnessFacts } from '../health/members/host-facts.ts';
 import type { Host } from '../host/host.ts';
@@ -37,7 +38,7 @@ export function makeReplicator(
   later: LaterParts,
 ): Replicator {
   const options = replicatorOptions(
-    wiring.config(),
+    withDeclaredVips(wiring.config(), host.vrrp.lastConf()),
     host.kernel.timeouts(),
     kernelIncarnation(),
     VERSION,

@@ -9,6 +9,7 @@ import {
   TrafficJudge,
 } from '@raftwall/replicator';
 import type { TcpTransport } from 'raft-ts';
+import { withDeclaredVips } from '../config/declared-vips.ts';
 import { readTokensText } from '../config/named-files.ts';
 import { writtenConfig } from '../config/written-config.ts';
 import { MemberComparison } from '../health/compare/member-comparison.ts';
@@ -159,8 +160,10 @@ export class OperatorParts {
     const { certificates, config, joinGate, logger, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
     const probe: FlowProbe = {
-      start: (...request) =>
-        new UdpProbe({ ...udpProbeDefaults, ...config().cluster }).start(...request),
+      start: (...request) => {
+        const { cluster } = withDeclaredVips(config(), this.#host?.vrrp.lastConf() ?? null);
+        return new UdpProbe({ ...udpProbeDefaults, ...cluster }).start(...request);
+      },
     };
     const findings = this.#watchFindings();
     const host = new HostHealth(

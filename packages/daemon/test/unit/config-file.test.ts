@@ -268,13 +268,10 @@ peers: { insecure: true }
     const addresses = ({ config }: typeof derived) =>
       config.vrrp?.groups.map((it) => it.virtualAddresses);
     expect(addresses(derived)).toEqual([['192.168.1.100'], []]);
-    expect(derived.warnings.slice(-2)).toEqual([
-      expect.stringMatching(/^the group red of vrrp\.groups has no virtual IP/),
-      expect.stringMatching(/^192\.168\.0\.100 belongs to no group/),
-    ]);
+    expect(derived.warnings.at(-1)).toMatch(/^192\.168\.0\.100 belongs to no group/);
     const named = withGroups([blue, { ...red, virtualAddresses: ['192.168.0.100'] }]);
     expect(addresses(named)).toEqual([['192.168.1.100'], ['192.168.0.100']]);
-    expect(named.warnings).toEqual(derived.warnings.slice(0, -2));
+    expect(named.warnings).toEqual(derived.warnings.slice(0, -1));
     expect(addresses(withGroups([red]))).toEqual([['192.168.0.100', '192.168.1.100']]);
     const alone = { ...red, virtualAddresses: ['192.168.0.100'] };
     expect(addresses(withGroups([alone]))).toEqual([['192.168.0.100']]);
@@ -330,13 +327,12 @@ capture:
         return (error as Error).message.split('\n');
       }
     })();
-    expect(lines).toHaveLength(10);
+    expect(lines).toHaveLength(9);
     expect(lines.sort()).toEqual(
       [
         'cluster.name: is "my cluster"; allowed: 1 to 63 letters, digits, "-", "_" or ".", beginning with a letter or digit (line 2, column 3)',
         'cluster.members[1].address: is "fw2.example:7650"; allowed: an IP address, with or without a port, such as 10.77.0.1:7650, "[fd00::1]:7650" or "[fe80::1%eth2]:7650" (line 5, column 18)',
         'cluster.timming: is not a known key, did you mean timing?; allowed: name, members, timing, pathChecks, virtualAddresses (line 6, column 3)',
-        'cluster.virtualAddresses: is missing, but vrrp is configured; allowed: the virtual IPs of keepalived (line 7, column 3)',
         'node.dataDir: is "lib/raftwall"; allowed: an absolute path of at most 3900 bytes (line 10, column 3)',
         'node.id: is "fw9", which is not among cluster.members; allowed: fw1, fw2; or node.join: true for a node that joins later (line 9, column 3)',
         'peers: has neither insecure: true nor tls; allowed: either insecure: true or tls: { ca: FILE, cert: FILE, key: FILE } (line 11, column 1)',

@@ -46,7 +46,6 @@ it.each([
   ['sets:\n  - nft: inet fw x; flush ruleset', /sets\[0\].nft.*line 2/],
   ['sets: [{ ipset: a }, { ipset: a }]', /listed twice/],
   ['sets: [{ nft: inet raftwall alive }]', /belongs to raftwalld/],
-  ['cluster: { virtualAddresses: [] }', /is missing, but vrrp is configured/],
 ])('%j is refused', (text, error) => expect(() => read(text)).toThrow(error));
 
 it('a whole file sets all sections, and its other changes are named', () => {

@@ -106,6 +106,29 @@ it('P12: a VIP that only keepalived.conf has is checked', () =>
     },
   ));
 
+it('P12: a cluster that lists no VIP follows its MASTER, also through a restart of raftwalld', () =>
+  withCluster(
+    gatewaySite({ cluster: { virtualAddresses: [] } }),
+    async (cluster) => {
+      const sessions = await cluster.openSessions({ host: remote.plain, sessions: 20 });
+      await waitChecked(cluster);
+      const master = cluster.holder;
+      const standby = cluster.firewalls.find((it) => it !== master);
+      const { epoch } = await master.raftwall.status();
+      // keepalived does not repeat its state, so only the VIPs show it to the new daemon.
+      await master.killDaemon();
+      master.startRaftwall();
+      await expect
+        .poll(async () => (await standby.raftwall.status()).epoch, { timeout: 20_000 })
+        .toBeGreaterThan(epoch);
+      await waitChecked(cluster);
+      expect((await standby.raftwall.status()).active).toBe(cluster.holder.id);
+      await cluster.holder.powerLoss();
+      await sessions.assertSurvival();
+    },
+    addServers,
+  ));
+
 it('P13: with nexthop_compat_mode off, the next hops are compared', () => {
   const lines = [
     `nexthop add id 1 via ${plan.hostB} dev eth0`,

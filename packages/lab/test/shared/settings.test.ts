@@ -43,9 +43,6 @@ step('bad settings and a diff change nothing', async ({ firewalls: [fw1, fw2, fw
   expect(await send(fw2, 'replication: { default: sync }', 'diff')).toContain(
     '- default: async\n+ default: sync',
   );
-  expect(await send(fw2, `cluster: { virtualAddresses: ${plan.virtualLeft} }`, 'diff')).toContain(
-    `${plan.virtualRight} is no longer listed`,
-  );
   expect(await fw1.raftwall.command(['config', 'history', '--json'])).toBe('[]\n');
   expect(await tablesOf(fw1)).not.toContain('raftwall');
 });

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { type Cluster, routeOver, steeredInterfaces, waitOwners } from '../../src/index.ts';
+import { type Cluster, plan, routeOver, steeredInterfaces, waitOwners } from '../../src/index.ts';
 import { addresses, serveOn, trafficOf } from '../support/many-hosts.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 
@@ -54,6 +54,18 @@ test('all connections open with an nft that refuses a socket as its input', asyn
   await waitOwners(cluster, cluster.firewalls);
   await routeOver(cluster, cluster.firewalls);
   expect(await trafficOf(cluster.topology.hostA)('connect', servers, 100, 60)).toBe(0);
+});
+
+test('a VIP that only keepalived.conf has is steered as a VIP', async (cluster) => {
+  const vip = '192.168.1.111';
+  const [{ id, namespace }] = cluster.firewalls;
+  const file = join(cluster.directory, id, 'run/keepalived.conf');
+  const original = readFileSync(file, 'utf8');
+  const rules = () => namespace.exec('nft', [`list ${TABLE}`]);
+  writeFileSync(file, original.replace(`${plan.virtualRight}/24`, `${vip}/24\n$&`));
+  await expect.poll(rules).toContain(vip);
+  writeFileSync(file, original);
+  await expect.poll(rules).not.toContain(vip);
 });
 
 for (const [fault, script, reason] of [

@@ -1,13 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import type { VirtualAddress } from '@raftwall/keepalived/conf';
 import { hasRouted } from '@raftwall/netlink';
 import { tablesOf } from '../../rules/rule-lines.ts';
 import type { RulesetWatch } from '../../rules/ruleset-watch.ts';
 import { sourceNatFacts } from '../../rules/source-nat-facts.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import { coalesced, inSlices, PollPace } from '../../runtime/pacing.ts';
+import type { JoinedVrrp } from '../../vrrp/vrrp.ts';
 import { wholeView } from './forwarded-views.ts';
 import { ForwardedWatch } from './forwarded-watch.ts';
 import { loadedHelpers } from './helper-modules.ts';
@@ -22,7 +22,7 @@ import { vipInterfaces } from './vip-interfaces.ts';
 
 export interface FirewallSources {
   readonly ruleset: RulesetWatch;
-  readonly vrrp: { vips(): readonly VirtualAddress[] | null };
+  readonly vrrp: Pick<JoinedVrrp, 'vips' | 'lastConf'>;
 }
 
 /** How the other members affect this profile. */

@@ -1,4 +1,5 @@
 import type { Comparison, NodeStatus, Problem, Replicator, Witness } from '@raftwall/replicator';
+import { withMasterVips } from '../../config/declared-vips.ts';
 import type { DaemonConfig } from '../../config/options.ts';
 import { setName } from '../../config/set-options.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
@@ -245,9 +246,10 @@ export class MemberComparison implements Comparison {
 
   /** Null if one firewall assigns all NAT ports towards a host, as with steering. */
   #natGateways(status: NodeStatus): readonly Gateway[] | null {
-    const { member, config } = this.#dependencies;
+    const { member, config, host } = this.#dependencies;
     const isSteered = member.dependencies.state.steering.members.length > 0;
-    return status.routed && !isSteered ? gatewaysOf(config(), status) : null;
+    if (!status.routed || isSteered) return null;
+    return gatewaysOf(withMasterVips(config(), host?.vrrp.lastConf() ?? null), status);
   }
 
   /** A firewall that cannot forward stays not ready when the others fail, so their last profiles count. */

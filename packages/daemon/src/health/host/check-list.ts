@@ -1,3 +1,4 @@
+import { withMasterVips } from '../../config/declared-vips.ts';
 import type { DaemonConfig } from '../../config/options.ts';
 import { certificateChecks } from '../config/certificate-checks.ts';
 import { keepalivedChecks } from '../keepalived/keepalived-checks.ts';
@@ -43,10 +44,11 @@ export const ofKernel: readonly HostCheck[] = [
   // In the daemon, forwarding is part of readiness.
   hostCheck({
     inputs: [],
-    optionalInputs: ['config'],
+    optionalInputs: ['config', 'conf'],
     needsRoot: false,
     isDoctorOnly: true,
-    run: ({ config = null }, host) => forwardingChecks(host, config),
+    run: ({ config, conf = null }, host) =>
+      forwardingChecks(host, config ? withMasterVips(config, conf) : null),
   }),
   hostCheck({
     inputs: [],

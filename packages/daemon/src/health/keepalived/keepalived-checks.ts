@@ -85,7 +85,7 @@ function arpChecks({ instances }: KeepalivedConf): Finding[] {
   ];
 }
 
-/** Every listed VIP must exist. Unlisted ones are harmless as long as each group has a listed one. */
+/** Every listed VIP must exist. If a group lists any, one of them must move with it. */
 function addressChecks(
   conf: KeepalivedConf,
   { cluster }: DaemonConfig,
@@ -95,7 +95,6 @@ function addressChecks(
   const named = new Set(cluster.virtualAddresses);
   const check = 'keepalived.virtual-addresses';
   const unmoved = [...named].filter((address) => !moved.has(address));
-  const unnamed = [...moved].filter((address) => !named.has(address));
   const troubles = [
     ...unmoved.map((address) =>
       failed('vip-not-moved', null, {
@@ -107,7 +106,8 @@ function addressChecks(
     ),
     ...vrrp.groups.flatMap((group) => {
       const own = addressesOf(unitOf(conf, group).instances);
-      if (own.length === 0 || own.some((address) => named.has(address))) return [];
+      const isRead = own.length === 0 || group.virtualAddresses.length === 0;
+      if (isRead || own.some((address) => named.has(address))) return [];
       return failed('keepalived-misconfigured', 'virtual-addresses', {
         found: `cluster.virtualAddresses has no VIP of ${group.instance.name}: ${own.join(', ')}`,
         meaning: 'raftwalld cannot see from the VIPs which firewall is MASTER',
@@ -115,13 +115,7 @@ function addressChecks(
       });
     }),
   ];
-  const more =
-    unnamed.length === 0 ? '' : `; it also moves ${unnamed.join(', ')}, which need no entry`;
-  return orOk(
-    check,
-    troubles,
-    `keepalived moves the VIPs of cluster.virtualAddresses: ${[...named].join(', ')}${more}`,
-  );
+  return orOk(check, troubles, `keepalived moves the VIPs ${[...moved].join(', ')}`);
 }
 
 function addressesOf(instances: readonly VrrpInstance[]): readonly string[] {

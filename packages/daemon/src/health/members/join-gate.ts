@@ -3,12 +3,14 @@ import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import {
+  type KeepalivedConf,
   KeepalivedConfError,
   priorityRuleOf,
   readKeepalivedSource,
   type VirtualAddress,
 } from '@raftwall/keepalived/conf';
 import type { NodeStatus, Problem } from '@raftwall/replicator';
+import { withMasterVips } from '../../config/declared-vips.ts';
 import type { DaemonConfig } from '../../config/options.ts';
 import { joinMarkerName } from '../../config/state-names.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
@@ -51,8 +53,8 @@ export class JoinGate {
   }
 
   /** Call it before the log is opened. A firewall that has VIPs at its first start keeps its traffic. */
-  async start(addresses: readonly string[]): Promise<void> {
-    const { node, cluster, kernel } = this.#config;
+  async start(addresses: readonly string[], conf: KeepalivedConf | null = null): Promise<void> {
+    const { node, cluster, kernel } = withMasterVips(this.#config, conf);
     // A firewall in a trial already has its place in VRRP, and `trial report` shows the differences.
     const isNew = node.join && kernel.apply && !existsSync(join(node.dataDir, 'log'));
     const carries = cluster.virtualAddresses.some((it) => addresses.includes(it));
