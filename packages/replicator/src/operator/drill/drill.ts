@@ -1,9 +1,10 @@
 import { RefusalError } from '../../errors.ts';
 import { activeOf } from '../../role/state.ts';
 import { pause, until } from '../../tasks.ts';
-import type { DrillMove, DrillReport, DrillRequest, DrillTraffic } from '../../views/admin-port.ts';
+import type { DrillMove, DrillReport, DrillRequest } from '../../views/admin-port.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import { type Switchover, unknownGroup } from '../changes/switchover.ts';
+import type { MoveState, TrafficWatch } from '../guard/session-watch.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import { throughLog } from '../member/quorum.ts';
 import { MoveWatch } from './move-watch.ts';
@@ -19,17 +20,6 @@ export interface FlowProbe {
 
 /** Where there is nothing to send with. */
 export const noProbe: FlowProbe = { start: () => null };
-
-/** `over`: the move has failed, or the target has lost the traffic again. */
-export type MoveState = 'pending' | 'moved' | 'over';
-
-/** Follows the live sessions through one drill. No method rejects. */
-export interface TrafficWatch {
-  /** Call it as the move begins. Resolves when the traffic may return; with true if it must. */
-  follow(state: () => MoveState): Promise<boolean>;
-  conclude(hasReturned: boolean): Promise<DrillTraffic>;
-  close(): Promise<void>;
-}
 
 export interface DrillDependencies {
   readonly probe: FlowProbe;

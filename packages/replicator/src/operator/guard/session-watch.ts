@@ -1,9 +1,19 @@
 import type { DrillTraffic } from '../../views/admin-port.ts';
-import type { MoveState, TrafficWatch } from './drill.ts';
 import { Judgement } from './judgement.ts';
 import type { SessionCounts } from './session-history.ts';
 import { type DrillScene, trafficReport, untested } from './traffic-report.ts';
 import { type LiveSession, roundMs, WatchedSession } from './watched-session.ts';
+
+/** `over`: the move has failed, or the target has lost the traffic again. */
+export type MoveState = 'pending' | 'moved' | 'over';
+
+/** Follows the live sessions through one drill. No method rejects. */
+export interface TrafficWatch {
+  /** Call it as the move begins. Resolves when the traffic may return; with true if it must. */
+  follow(state: () => MoveState): Promise<boolean>;
+  conclude(hasReturned: boolean): Promise<DrillTraffic>;
+  close(): Promise<void>;
+}
 
 type Firewall = 'origin' | 'target';
 

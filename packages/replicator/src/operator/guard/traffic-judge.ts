@@ -3,11 +3,10 @@ import type { FlowFields } from '@raftwall/flow-table';
 import { pause } from '../../tasks.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import { CounterService } from './counter-service.ts';
-import type { TrafficWatch } from './drill.ts';
 import type { Mover } from './judgement.ts';
 import type { DrillKernel } from './port.ts';
 import { chooseSessions, type SampledSession } from './session-sample.ts';
-import { countingFailure, SessionWatch } from './session-watch.ts';
+import { countingFailure, SessionWatch, type TrafficWatch } from './session-watch.ts';
 import { untested } from './traffic-report.ts';
 
 export interface TrafficJudgeDependencies {
