@@ -185,6 +185,7 @@ export default defineConfig({
       lab('failover', ['failover/**/*.test.ts'], [...SOAK, ...FAULTS]),
       lab('faults', FAULTS),
       lab('reach', ['reach/**/*.test.ts']),
+      lab('moves', ['moves/**/*.test.ts']),
       lab('ended', ['ended/**/*.test.ts']),
       lab('setup', ['setup/**/*.test.ts']),
       lab('remedies', ['remedies/**/*.test.ts']),

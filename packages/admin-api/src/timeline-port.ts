@@ -1,6 +1,7 @@
 /** Later releases may add kinds. */
 export type TimelineKind =
   | 'failover'
+  | 'move'
   | 'start'
   | 'stop'
   | 'restore'

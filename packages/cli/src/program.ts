@@ -104,11 +104,14 @@ export function createProgram(choose: Choose): Command {
 
 /** What moves the traffic on purpose. */
 function addMoves(add: Add, choose: Choose): void {
+  const forceHelp =
+    'move the traffic even if the target has other rules, and leave it there if it fails';
   add('drain', 'move the traffic off this firewall, and report whether it can be rebooted now')
     .option('--persistent', 'stay drained after a restart or a reboot')
-    .action(({ persistent }: { persistent?: true }, command: Command) =>
+    .option('--force', forceHelp)
+    .action(({ persistent, force }: { persistent?: true; force?: true }, command: Command) =>
       choose(
-        fromDrain((it) => it.drain(persistent === true)),
+        fromDrain((it) => it.drain(persistent === true, force === true)),
         command,
       ),
     );
@@ -120,8 +123,9 @@ function addMoves(add: Add, choose: Choose): void {
       '--group <name>',
       'move only this traffic group; the Raft leader changes only if it is the first group',
     )
-    .action((node: string, { group }: { group?: string }, command: Command) =>
-      choose(transfer(node, group ?? null), command),
+    .option('--force', forceHelp)
+    .action((node: string, { group, force }: { group?: string; force?: true }, command: Command) =>
+      choose(transfer(node, group ?? null, force === true), command),
     );
   add(
     'drill [node]',
@@ -129,14 +133,15 @@ function addMoves(add: Add, choose: Choose): void {
   )
     .option('--group <name>', 'the traffic group to move (default: the first)')
     .option('--stay', 'do not move the traffic back, unless the drill fails')
+    .option('--force', 'test the target even if it has other rules')
     .action(
       (
         node: string | undefined,
-        { group, stay }: { group?: string; stay?: true },
+        { group, stay, force }: { group?: string; stay?: true; force?: true },
         command: Command,
       ) => {
         const request = { target: node ?? null, group: group ?? null, returns: stay !== true };
-        choose(drill(request), command);
+        choose(drill({ ...request, ...(force && { isForced: true }) }), command);
       },
     );
 }

@@ -25,7 +25,7 @@ export const CONNTRACKD_TABLE = 'raftwall_conntrackd';
 /** The tables with the steering rules, and their families. */
 export const STEERING_TABLE = 'raftwall_steering';
 export const STEERING_FAMILIES: readonly number[] = [NFPROTO_NETDEV, AF_INET, AF_INET6];
-/** The tables, of the families ip and ip6, that count packets during a drill. */
+/** The tables, of the families ip and ip6, that count packets during a planned move. */
 export const DRILL_TABLE = 'raftwall_drill';
 /** All nftables tables of raftwalld. */
 export const OWN_TABLES: readonly string[] = [

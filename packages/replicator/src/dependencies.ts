@@ -1,4 +1,5 @@
 import type { NodeDependencies } from './log/node-context.ts';
+import type { MoveBars } from './moves/move-bars.ts';
 import type { Network } from './path-checks/network.ts';
 import type { TakeoverStore } from './path-checks/takeovers.ts';
 import type {
@@ -41,6 +42,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly sharedStateLack?: (isReady: boolean) => string | null;
   /** Why a firewall that has joined must not take traffic yet; null if it may. */
   readonly joinBar?: () => string | null;
+  /** Without them, a failback waits for no guard. */
+  readonly moveBars?: MoveBars;
   /** For the failover history. Default: that of the system. */
   readonly wallClockMs?: () => number;
   /** Without it, no flows are restored after a boot. */

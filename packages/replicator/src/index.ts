@@ -24,12 +24,18 @@ export { ReplicatedStateMachine } from './log/state-machine.ts';
 export { allBuckets, bucketCount } from './log/steering-map.ts';
 export { isTokenRecord, type TokenRecord, TokenTable, tokenRecordsMax } from './log/token-table.ts';
 export { ReplicatorCounters } from './metrics.ts';
+export { MoveBars } from './moves/move-bars.ts';
 export { Replicator, Witness, type WitnessOptions } from './node/replicator.ts';
 export { Admin, type AdminOptions } from './operator/admin.ts';
 export type { FlowProbe } from './operator/drill/drill.ts';
 export { explainLimits } from './operator/flows/explainer.ts';
 export type { Mover } from './operator/guard/judgement.ts';
-export type { SessionCounter } from './operator/guard/port.ts';
+export {
+  type Counts,
+  type Endpoint,
+  type SessionCounter,
+  serviceKey,
+} from './operator/guard/port.ts';
 export { noCounts, type SessionCounts } from './operator/guard/session-history.ts';
 export { TrafficJudge } from './operator/guard/traffic-judge.ts';
 export { SharedLog } from './operator/shared-log.ts';

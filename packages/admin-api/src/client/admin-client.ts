@@ -148,28 +148,29 @@ export class AdminClient {
   }
 
   /** Resolves when the target leads, or with a traffic group, when it carries that. */
-  async transfer(target: string, group: string | null = null): Promise<void> {
-    const body = group === null ? { target } : { target, group };
+  async transfer(target: string, group: string | null = null, force = false): Promise<void> {
+    const body = { target, ...(group !== null && { group }), ...(force && { force }) };
     await this.#object({ method: 'POST', path: '/v1/transfer', body });
   }
 
   /** Resolves when the traffic has moved and, if wanted, is back, which takes some seconds. */
-  async drill({ target, group, returns }: DrillRequest): Promise<DrillReport> {
+  async drill({ target, group, returns, isForced }: DrillRequest): Promise<DrillReport> {
     const names = { ...(target === null ? {} : { target }), ...(group === null ? {} : { group }) };
     const request = {
       method: 'POST',
       path: '/v1/drill',
-      body: { ...names, stay: !returns },
+      body: { ...names, stay: !returns, ...(isForced && { force: true }) },
     } as const;
     return (await this.#object(request)) as unknown as DrillReport;
   }
 
   /** Resolves when another node carries the traffic. */
-  async drain({ persistent = false }: { readonly persistent?: boolean } = {}): Promise<void> {
-    await this.#object({
-      method: 'POST',
-      path: persistent ? '/v1/drain?persistent=true' : '/v1/drain',
-    });
+  async drain(
+    options: { readonly persistent?: boolean; readonly force?: boolean } = {},
+  ): Promise<void> {
+    const chosen = Object.entries(options).filter(([, isSet]) => isSet);
+    const query = chosen.map(([name]) => `${name}=true`).join('&');
+    await this.#object({ method: 'POST', path: query ? `/v1/drain?${query}` : '/v1/drain' });
   }
 
   async undrain(): Promise<void> {

@@ -3,12 +3,20 @@ import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
 
+const ForceSchema = Type.Optional(
+  Type.Boolean({
+    description:
+      'Move the traffic even if the target has other rules, and leave it there if it fails.',
+  }),
+);
+
 const TransferSchema = Type.Object(
   {
     target: Type.String({ minLength: 1, maxLength: 63, description: 'Member id.' }),
     group: Type.Optional(
       Type.String({ minLength: 1, maxLength: 63, description: 'Move only this traffic group.' }),
     ),
+    force: ForceSchema,
   },
   { additionalProperties: false },
 );
@@ -52,7 +60,7 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
       },
     },
     async ({ body }) => {
-      await node.transfer(body.target, body.group ?? null);
+      await node.transfer(body.target, body.group ?? null, body.force);
       return { target: body.target };
     },
   );
@@ -66,12 +74,13 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
           persistent: Type.Optional(
             Type.Boolean({ description: 'Stay drained after a restart or a reboot.' }),
           ),
+          force: ForceSchema,
         }),
         response: { 200: DrainedSchema },
       },
     },
     async ({ query }) => {
-      await node.drain(query.persistent);
+      await node.drain(query.persistent, query.force);
       return { drained: true };
     },
   );

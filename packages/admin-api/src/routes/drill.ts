@@ -13,6 +13,9 @@ const RequestSchema = Type.Object(
     stay: Type.Optional(
       Type.Boolean({ description: 'Do not move the traffic back, unless the drill fails.' }),
     ),
+    force: Type.Optional(
+      Type.Boolean({ description: 'Test the target even if it has other rules.' }),
+    ),
   },
   { additionalProperties: false },
 );
@@ -30,8 +33,10 @@ export function addDrillRoutes(app: App, { node }: RouteContext): void {
       },
     },
     async ({ body }, reply) => {
-      const { target = null, group = null, stay = false } = body;
-      return reply.send(await node.drill({ target, group, returns: !stay }));
+      const { target = null, group = null, stay = false, force } = body;
+      return reply.send(
+        await node.drill({ target, group, returns: !stay, ...(force && { isForced: true }) }),
+      );
     },
   );
 }

@@ -30,7 +30,7 @@ const EventSchema = Type.Object({
   node: Type.String({ description: 'The member that it happened on.' }),
   kind: Type.String({
     description:
-      'failover, start, stop, restore, problem, rules, settings, members, drain or delete. Later releases may add kinds.',
+      'failover, move, start, stop, restore, problem, rules, settings, members, drain or delete. Later releases may add kinds.',
   }),
   severity: Type.Unsafe<TimelineEvent['severity']>(
     Type.String({ enum: ['info', 'warning', 'error'] }),

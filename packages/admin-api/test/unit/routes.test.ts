@@ -382,7 +382,7 @@ describe('changing', () => {
 
   it.each([
     ['no target', {}],
-    ['an unknown key', { target: 'fw2', force: true }],
+    ['an unknown key', { target: 'fw2', colour: true }],
     ['an empty target', { target: '' }],
     ['no object', []],
   ])('POST /v1/transfer answers 400 to %s', async (_name, payload) => {

@@ -73,10 +73,10 @@ export const undrain: Run = async ({ client, terminal, json }) => {
 };
 
 /** `transfer NODE [--group NAME]`: returns when the target leads, or carries that group. */
-export function transfer(target: string, group: string | null): Run {
+export function transfer(target: string, group: string | null, force: boolean): Run {
   return async ({ client, terminal, json }) => {
     await warnOfDifferences({ client, terminal });
-    await client.transfer(target, group);
+    await client.transfer(target, group, force);
     const text =
       group === null ? `${target} is now the leader` : `${target} is now active for ${group}`;
     const answer = group === null ? { target } : { target, group };

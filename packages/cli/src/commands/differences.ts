@@ -1,6 +1,6 @@
 import type { CommandContext } from '../context.ts';
 
-/** Prints the differences between the firewalls before the traffic moves. They do not stop the move. */
+/** Prints the differences between the firewalls before the traffic moves. The daemon refuses the move for some of them. */
 export async function warnOfDifferences({
   client,
   terminal,

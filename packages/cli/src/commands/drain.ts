@@ -9,9 +9,9 @@ import { checkReboot } from '../reboot/reboot-check.ts';
 import { reportText } from '../reboot/report.ts';
 
 /** `drain`: returns when another node carries the traffic. The report on a reboot does not change the exit status. */
-export function drain(persistent: boolean): Run {
+export function drain(persistent: boolean, force: boolean): Run {
   return async ({ client, isOnThisMachine, terminal, json }) => {
-    await client.drain({ persistent }).catch(explainNoSuccessor);
+    await client.drain({ persistent, force }).catch(explainNoSuccessor);
     const host = isOnThisMachine ? thisHost : null;
     const reboot = await checkReboot({ client, host, pause: sleep });
     const end = persistent ? ', also after a reboot' : ' or a restart';

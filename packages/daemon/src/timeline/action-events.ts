@@ -12,6 +12,13 @@ export function actionEvent(action: Action, node: string): NewEvent {
       return { kind: 'drain', atMs, message: `An operator drained ${node}.` };
     case 'undrain':
       return { kind: 'drain', atMs, message: `An operator returned ${node} to service.` };
+    case 'move':
+      return moveEvent(action, node);
+    case 'failback-waits': {
+      const { origin, difference } = action;
+      const message = `${node} leaves the traffic on ${origin} while they differ. ${difference}`;
+      return { kind: 'move', topic: 'waits', atMs, severity: 'warning', message };
+    }
     case 'limit': {
       const message = `An operator limited the table to ${pluralText(action.flowsMax, 'flow')}.`;
       return { kind: 'settings', topic: 'limit', atMs, message };
@@ -27,6 +34,20 @@ export function actionEvent(action: Action, node: string): NewEvent {
 export function authorText(by: string | null): string {
   if (by === null) return 'An operator';
   return by === 'local administrator' ? 'The local administrator' : `The API token ${by}`;
+}
+
+function moveEvent(action: Action & { kind: 'move' }, origin: string): NewEvent {
+  const { atMs, move, target, result, message, isUndone } = action;
+  const results = { passed: 'worked', failed: 'failed', untested: 'could not be judged' };
+  const undone = isUndone ? `, and the traffic returned to ${origin}` : '';
+  return {
+    kind: 'move',
+    topic: result,
+    atMs,
+    severity: result === 'failed' ? 'warning' : 'info',
+    message: `The move to ${target} (${move}) ${results[result]}${undone}. ${message}`,
+    details: { move, from: origin, to: target, result, returned: isUndone },
+  };
 }
 
 function orderEvent({

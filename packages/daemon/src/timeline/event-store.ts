@@ -11,6 +11,7 @@ import { endMsOf, type NewEvent, type StoredEvent } from './stored-event.ts';
 
 const kinds: readonly TimelineKind[] = [
   'failover',
+  'move',
   'start',
   'stop',
   'restore',

@@ -12,7 +12,8 @@ const sampleMax = 2;
 export function recordRuleChanges(
   ruleset: Pick<RulesetWatch, 'texts' | 'error' | 'changedAtMs' | 'onChange'>,
   vips: () => readonly string[],
-  store: EventStore,
+  store: Pick<EventStore, 'add'>,
+  onChange: () => void = () => undefined,
 ): void {
   let last: Pick<RulesetWatch, 'texts' | 'error'> = { texts: ruleset.texts, error: ruleset.error };
   const check = async (): Promise<void> => {
@@ -24,7 +25,9 @@ export function recordRuleChanges(
     last = { texts, error };
     if (before.texts === null || error !== before.error) return;
     const event = await inSlices(changeOf(before.texts, texts, vips()));
-    if (event !== null) store.add({ ...event, atMs: changedAtMs });
+    if (event === null) return;
+    store.add({ ...event, atMs: changedAtMs });
+    onChange();
   };
   ruleset.onChange(coalesced(check));
 }

@@ -52,6 +52,7 @@ export function makeReplicator(
     steeringKernel: host.steering,
     sharedStateLack: (isReady) => later.shared()?.lack(isReady) ?? null,
     joinBar: () => wiring.joinGate.reason,
+    moveBars: wiring.moveBars,
     onSets: (...applied) => later.shared()?.sets.onApplied(...applied),
     addresses: host.addresses,
     declaredVips: () => host.vrrp.vips()?.map(({ address }) => address) ?? [],

@@ -20,6 +20,7 @@ import { thisHost } from '../health/host/host.ts';
 import { HostHealth } from '../health/host/host-health.ts';
 import { RefusedPeers } from '../health/members/refused-peers.ts';
 import type { Host } from '../host/host.ts';
+import { isAlive } from '../kernel/host-probe.ts';
 import { NftSessionCounter } from '../kernel/session-counter.ts';
 import { UdpProbe, udpProbeDefaults } from '../kernel/udp-probe.ts';
 import { BugReport } from '../operator/bug-report.ts';
@@ -152,12 +153,13 @@ export class OperatorParts {
         scan: (visit) => kernel.scan(visit),
         newCounter: async () => new NftSessionCounter(await kernel.hooks()),
         newLookup: () => kernel.newLookup(),
+        isAlive,
       },
     });
   }
 
   #makeAdmin({ tcp, shared, running, master }: ClusterParts, share: LoopShare): Admin {
-    const { certificates, config, joinGate, logger, stops, timeline } = this.#wiring;
+    const { certificates, config, joinGate, logger, moveBars, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
     const probe: FlowProbe = {
       start: (...request) => {
@@ -190,7 +192,8 @@ export class OperatorParts {
       followsCrash: timeline.runs.followsCrash,
       sharedState: () => ({ ...shared.status, ...joinGate.status }),
       verifySets: (members) => shared.sets.verify(members),
-      watchTraffic: judge && ((target, group) => judge.watch(target, group)),
+      watchTraffic: judge && ((move) => judge.watch(move)),
+      moveBars,
       keepDrained: (isDrained) => keepDrained(config(), isDrained),
       contactOf: (peer) => tcp.contactOf(peer),
       linksOf: (peer) => tcp.linksOf(peer),
@@ -214,6 +217,7 @@ export class OperatorParts {
           void joinGate.check(watch.status, comparison, admin.board.reportOf(node.id)?.problems);
         if (watch.status) this.#trial?.poll(watch.status);
         this.enrollment?.poll();
+        admin.failbacks?.check();
       },
       sendNote: () => tcp.sendNote(),
       onStatus: (status) => timeline.check(status, admin),

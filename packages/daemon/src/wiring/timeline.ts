@@ -44,8 +44,13 @@ export class TimelineParts {
     return digestOf(JSON.stringify(writtenConfig(this.#config())));
   }
 
-  /** Call it when the data directory is locked, and before the member starts. */
-  async start(member: Replicator | Witness, host: Host | null, stamp: Stamp | null): Promise<void> {
+  /** Call it when the data directory is locked, and before the member starts. @param onRules called for each change of the rules */
+  async start(
+    member: Replicator | Witness,
+    host: Host | null,
+    stamp: Stamp | null,
+    onRules: () => void,
+  ): Promise<void> {
     this.store.load();
     const aliveAtMs = (stamp?.saved ?? stamp?.synced)?.wallMs ?? 0;
     const boot = host === null ? await bootId() : kernelIncarnation();
@@ -54,7 +59,7 @@ export class TimelineParts {
     this.#memberEvents = new MemberEvents(this.store, member);
     if (host === null) return;
     const vips = (): string[] => (host.vrrp.vips() ?? []).map(({ address }) => address);
-    recordRuleChanges(host.ruleset, vips, this.store);
+    recordRuleChanges(host.ruleset, vips, this.store, onRules);
   }
 
   check(status: NodeStatus, admin: Admin): void {

@@ -40,7 +40,12 @@ import { TrackFileWriter } from './track-file-writer.ts';
 /** A disk that hangs stops the track file's renewal too. The standbys have to step back before keepalived notices that. */
 const stuckMs = 2_000;
 
-const barringReasons: readonly NotReady['reason'][] = ['no-capacity', 'path', 'path-flapping'];
+const barringReasons: readonly NotReady['reason'][] = [
+  'no-capacity',
+  'path',
+  'path-flapping',
+  'move-failed',
+];
 
 type EffectHandlers = {
   readonly [Kind in Effect['kind']]: (effect: Effect & { kind: Kind }) => void;
@@ -424,7 +429,7 @@ export class TrafficGroup {
   }
 
   #facts(): Facts {
-    const { clock, consensus, state, table, hooksWatch, routeSink } = this.#context;
+    const { clock, consensus, state, table, hooksWatch, routeSink, moveBars } = this.#context;
     const { mastering, advertIntervalMs = null, priority = null, failbackDelayMs } = this.activity;
     const onlyReports = this.#options.pathChecks === 'report' || !this.#roleOptions.writesKernel;
     return {
@@ -449,6 +454,8 @@ export class TrafficGroup {
       sharedStateLack: this.#context.sharedStateLack?.(this.isReady) ?? null,
       restore: this.#context.restorePhase(),
       joinBar: this.#context.joinBar?.() ?? null,
+      failedMove: moveBars?.failure ?? null,
+      barsFailback: moveBars?.allowsFailback(this.name, state.group(this.name).epoch) === false,
     };
   }
 

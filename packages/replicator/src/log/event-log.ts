@@ -22,9 +22,19 @@ interface Deleted {
   readonly sample: readonly string[];
 }
 
-/** What an operator or another program has done on this node. The daemon stores it in the timeline. */
+/** What an operator or another program has done on this node, and what became of a planned move. The daemon stores it in the timeline. */
 export type Action = { readonly atMs: number } & (
   | { readonly kind: 'drain' | 'undrain' }
+  | {
+      readonly kind: 'move';
+      readonly move: 'transfer' | 'drain' | 'failback' | 'drill';
+      readonly target: string;
+      readonly result: 'passed' | 'failed' | 'untested';
+      readonly message: string;
+      /** The traffic has returned, because sessions stopped on the target. */
+      readonly isUndone: boolean;
+    }
+  | { readonly kind: 'failback-waits'; readonly origin: string; readonly difference: string }
   | { readonly kind: 'limit'; readonly flowsMax: number }
   | (Deleted & {
       readonly kind: 'delete';

@@ -42,6 +42,8 @@ export class Departure {
   readonly #options: DepartureOptions;
   readonly #dependencies: DepartureDependencies;
   #undrains = 0;
+  /** During a drain: the only members that should get the traffic. */
+  #successors: readonly string[] | undefined;
 
   constructor(options: DepartureOptions, dependencies: DepartureDependencies) {
     this.#options = options;
@@ -79,9 +81,19 @@ export class Departure {
   /**
    * Resolves when other nodes carry the traffic. This one takes none until `undrain` or a restart.
    *
+   * @param successors default: all other members
    * @throws {RefusalError} If no node could take over, or none did. Then nothing has changed.
    */
-  async drain(): Promise<void> {
+  async drain(successors?: readonly string[]): Promise<void> {
+    this.#successors = successors;
+    try {
+      await this.#drain();
+    } finally {
+      this.#successors = undefined;
+    }
+  }
+
+  async #drain(): Promise<void> {
     const { groups, consensus, routes, steering, policy } = this.#dependencies;
     const { leaveMs } = this.#options;
     const undrains = this.#undrains;
@@ -195,7 +207,7 @@ export class Departure {
   }
 
   /**
-   * VRRP may choose any ready node, so all of them prepare and none steps back.
+   * VRRP may choose any ready node, so all that are wanted prepare, and only the others step back.
    *
    * @returns whether one is prepared for each group that is active here
    */
@@ -242,7 +254,7 @@ export class Departure {
   async #handLeadershipOver(): Promise<void> {
     const { consensus, state, logger } = this.#dependencies;
     const all = heirs(consensus.status(), state, this.#options.node);
-    const ready = all.filter((id) => state.member(id)?.ready);
+    const ready = all.filter((id) => state.member(id)?.ready && this.#isWanted(id));
     for (const to of ready.length > 0 ? ready : all) {
       if (consensus.status().role !== 'leader') return;
       await consensus
@@ -285,7 +297,11 @@ export class Departure {
     if (!policy.movesVips && !this.#isRouted) return [];
     const { members } = consensus.status();
     const ids = members.flatMap(({ id, reachable }) => (reachable ? id : []));
-    return ids.filter((id) => id !== this.#options.node && state.member(id)?.[quality]);
+    return ids.filter((id) => this.#isWanted(id) && state.member(id)?.[quality]);
+  }
+
+  #isWanted(successor: string): boolean {
+    return this.#successors?.includes(successor) ?? successor !== this.#options.node;
   }
 }
 

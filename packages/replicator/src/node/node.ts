@@ -116,10 +116,10 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   }
 
   /** Hands traffic and leadership over for maintenance. */
-  async drain(): Promise<void> {
+  async drain(successors?: readonly string[]): Promise<void> {
     if (this.groups.length === 0)
       throw new RefusalError('unsupported', 'a witness carries no traffic');
-    await this.parts.departure.drain();
+    await this.parts.departure.drain(successors);
   }
 
   undrain(): void {

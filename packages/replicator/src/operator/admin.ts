@@ -4,6 +4,7 @@ import { quorumText } from '../health/facts/quorum.ts';
 import { failoversOf } from '../health/failover-history.ts';
 import { CommandKind } from '../log/command.ts';
 import type { NodeEvent } from '../log/event-log.ts';
+import type { MoveBars } from '../moves/move-bars.ts';
 import type { Backup, BackupInfo, MemberChange } from '../ports.ts';
 import { pause } from '../tasks.ts';
 import { completeReport } from '../verify/verify-report.ts';
@@ -30,11 +31,14 @@ import type { NodeStatus } from '../views/status.ts';
 import { MemberChanges } from './changes/member-changes.ts';
 import { RemovalDrain } from './changes/removal-drain.ts';
 import { Switchover, type SwitchoverOptions } from './changes/switchover.ts';
-import { Drill, type DrillDependencies, type FlowProbe, noProbe } from './drill/drill.ts';
+import { Drill, type FlowProbe, noProbe } from './drill/drill.ts';
 import { Explainer } from './flows/explainer.ts';
 import { FlowListing, nextIteration } from './flows/flow-listing.ts';
 import { firstKernelCursor, KernelListing } from './flows/kernel-listing.ts';
 import { NewestFlows } from './flows/newest-flows.ts';
+import { Failbacks } from './guard/failbacks.ts';
+import { MoveGuard, type MoveGuardDependencies } from './guard/move-guard.ts';
+import { PlannedMoves } from './guard/planned-moves.ts';
 import type { AdministeredNode } from './member/administered-node.ts';
 import { Owners } from './member/owners.ts';
 import { isOnItsOwn, requireQuorum, throughLog } from './member/quorum.ts';
@@ -44,7 +48,9 @@ import { type HealthSources, StatusBoard } from './status/status-board.ts';
 
 export type AdminOptions = SwitchoverOptions;
 
-interface AdminSources extends HealthSources, Pick<DrillDependencies, 'watchTraffic'> {
+interface AdminSources extends HealthSources, Pick<MoveGuardDependencies, 'watchTraffic'> {
+  /** Those that the role machine reads. Without them or the comparison, only a drill is judged. */
+  readonly moveBars?: MoveBars;
   /** Stores whether the node is to start drained. */
   keepDrained?(isDrained: boolean): Promise<void>;
   verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
@@ -58,6 +64,7 @@ const reportMs = 600;
 /** What people may ask of a running node and have it do. */
 export class Admin implements AdminPort {
   readonly board: StatusBoard;
+  readonly failbacks: Failbacks | null;
   readonly #options: AdminOptions;
   readonly #node: AdministeredNode;
   readonly #listing: FlowListing;
@@ -65,6 +72,7 @@ export class Admin implements AdminPort {
   readonly #newestFlows: NewestFlows;
   readonly #orders: ClusterOrders;
   readonly #switchover: Switchover;
+  readonly #moves: PlannedMoves;
   readonly #drill: Drill;
   readonly #sources: AdminSources | undefined;
   readonly #explainer: Explainer;
@@ -90,12 +98,18 @@ export class Admin implements AdminPort {
     this.#switchover = new Switchover(options, node, this.board);
     this.#removalDrain = new RemovalDrain(node);
     this.#memberChanges = new MemberChanges(options, node, sources);
-    this.#drill = new Drill(node, {
-      probe,
-      status: () => this.status(),
-      switchover: this.#switchover,
-      watchTraffic: sources?.watchTraffic,
+    const shared = { switchover: this.#switchover, status: () => this.status() };
+    const { moveBars: bars, comparison, watchTraffic } = sources ?? {};
+    const guard = new MoveGuard(node, { ...shared, watchTraffic });
+    const moves = new PlannedMoves(node, {
+      ...shared,
+      sources: bars && comparison && { bars, comparison },
     });
+    this.#moves = moves;
+    this.#drill = new Drill(node, { ...shared, probe, guard, moves });
+    this.failbacks = bars
+      ? new Failbacks(node, { bars, moves, isGuarding: () => guard.isBusy })
+      : null;
   }
 
   status(): NodeStatus {
@@ -164,20 +178,19 @@ export class Admin implements AdminPort {
     ];
   }
 
-  async transfer(target: string, group: string | null = null): Promise<void> {
-    const { transferTimeoutMs } = this.#options;
-    this.#switchover.requireLasting(target, group, this.status());
-    await throughLog(this.#switchover.run(target, group, transferTimeoutMs));
+  transfer(target: string, group: string | null = null, isForced = false): Promise<void> {
+    const catchUpMsMax = this.#options.transferTimeoutMs;
+    return this.#moves.transfer(target, group, { isForced, catchUpMsMax });
   }
 
   drill(request: DrillRequest): Promise<DrillReport> {
     return this.#drill.run(request);
   }
 
-  async drain(isPersistent = false): Promise<void> {
+  async drain(isPersistent = false, isForced = false): Promise<void> {
     const atMs = Date.now();
     const wasDrained = this.#node.parts.departure.isDrained;
-    await this.#node.drain();
+    await this.#moves.drain(isForced);
     if (!wasDrained) this.#node.events.noteAction({ kind: 'drain', atMs });
     if (isPersistent) await this.#sources?.keepDrained?.(true);
   }
@@ -185,7 +198,7 @@ export class Admin implements AdminPort {
   async undrain(): Promise<void> {
     await this.#sources?.keepDrained?.(false);
     const wasDrained = this.#node.parts.departure.isDrained;
-    this.#node.undrain();
+    this.#moves.undrain();
     if (wasDrained) this.#node.events.noteAction({ kind: 'undrain', atMs: Date.now() });
   }
 

@@ -28,7 +28,12 @@ export function linkFinding(
 export function linkGaps(watches: Iterable<LinkWatch>): Gap[] {
   return [...watches]
     .filter((it) => !it.isHeard)
-    .map(({ link }) => ({ names: [partName.replies(link.name)], link: link.name, network: null }));
+    .map(({ link }) => ({
+      names: [partName.replies(link.name)],
+      link: link.name,
+      network: null,
+      isPresent: !link.isTunnel,
+    }));
 }
 
 /** It probes nothing while it is alone. A firewall that returns must not depose it before the first replies are there. */

@@ -97,6 +97,11 @@ export class Reach {
     this.#standbyRoutes = new StandbyRoutes(dependencies.network);
   }
 
+  /** As in `Takeovers`. */
+  get isArriving(): boolean {
+    return this.#takeovers.isArriving(this.#dependencies.clock.nowMs());
+  }
+
   /** Of this firewall or another one; undefined if that one reports none. */
   statusOf(member: string): PathStatus | undefined {
     return (member === this.#node ? this.#summary : this.#peers.all.get(member)?.summary)?.status;
@@ -310,7 +315,7 @@ export class Reach {
     const links = [...this.#neighbors.doubtedLinks, ...this.#takeovers.unprovenLinks(nowMs)];
     const answers = network.answers(links);
     this.#neighbors.onAnswers(answers, layout, nowMs);
-    this.#takeovers.onAnswers(answers);
+    this.#takeovers.onAnswers(answers, nowMs);
     if (nowMs < this.#forwarded.dueAtMs) return;
     const packets = layout.isMaster ? forwardedPackets() : 0;
     this.#neighbors.setBusy(packets > this.#forwarded.packets);

@@ -29,6 +29,8 @@ export interface TakeoverRecord {
   readonly ledIn: string | null;
   readonly origins: readonly (readonly [name: string, origin: Origin])[];
   readonly proven: readonly string[];
+  /** The longest time from a takeover until traffic flowed on a path that came with the role. Absent if none has yet. */
+  readonly arrivedAfterMs?: number;
 }
 
 export interface TakeoverStore {
@@ -43,10 +45,14 @@ export interface Gap {
   readonly link: string;
   /** null if any host on the interface will do. */
   readonly network: string | null;
+  /** The standby has the interface, and only must not probe there. */
+  readonly isPresent?: boolean;
 }
 
 /** What arrives so soon after a takeover has come with the role. */
 const arrivalMs = 60_000;
+/** How long a move waits for a path that comes with the role: the first time, and at least. */
+const patienceMs = { first: 30_000, min: 5_000 } as const;
 /** What leaves so soon after the state BACKUP has begun, a script has removed. */
 const removalMs = 1_000;
 /** A former MASTER may keep a part so long. A routing daemon waits for its hold time. */
@@ -85,6 +91,10 @@ export function stateOfGap(
   if (own === 'proven') return 'works';
   if (own === 'role') return 'untested';
   return theirs === 'standby' || theirs === 'later' ? 'fails' : 'untested';
+}
+
+function isMissing({ isPresent }: Gap): boolean {
+  return isPresent !== true;
 }
 
 export interface TakeoversDependencies {
@@ -127,6 +137,7 @@ export class Takeovers {
   #newcomer: Origin = 'unseen';
   /** Those from before the takeover that traffic has not proven yet. */
   #gaps: readonly Gap[] = [];
+  #arrivedAfterMs: number | undefined;
   #reads = 0;
 
   constructor(dependencies: TakeoversDependencies) {
@@ -134,6 +145,7 @@ export class Takeovers {
     this.#dependencies = dependencies;
     this.#origins = new Map(store.record?.origins);
     this.#proven = new Set(store.record?.proven);
+    this.#arrivedAfterMs = store.record?.arrivedAfterMs;
     this.#ledIn = store.record?.ledIn ?? (store.record === null && hasRunBefore ? kernel : null);
   }
 
@@ -190,8 +202,16 @@ export class Takeovers {
     return isOpen ? this.#gaps.map((it) => it.link) : [];
   }
 
+  /** Whether a path that this MASTER lacked as a standby may still be on its way, as with a lease or a routing daemon. */
+  isArriving(nowMs: number): boolean {
+    const before = this.#arrivedAfterMs;
+    const waitMs = before === undefined ? patienceMs.first : Math.max(patienceMs.min, 2 * before);
+    const isEarly = nowMs < this.#sinceMs + Math.min(waitMs, arrivalMs);
+    return this.#role === 'master' && isEarly && this.#gaps.some(isMissing);
+  }
+
   /** These hosts have answered. */
-  onAnswers(hosts: readonly Neighbor[]): void {
+  onAnswers(hosts: readonly Neighbor[], nowMs: number): void {
     if (this.#role !== 'master' || hosts.length === 0) return;
     const isProven = ({ link, network }: Gap): boolean => {
       const index = new NetworkIndex(network === null ? [] : [[network, true]]);
@@ -201,14 +221,21 @@ export class Takeovers {
     this.#gaps = this.#gaps.filter((it) => !proven.includes(it));
     for (const name of proven.flatMap((it) => it.names)) this.#proven.add(name);
     if (proven.length > 0) this.#isChanged = true;
+    if (proven.some(isMissing))
+      this.#arrivedAfterMs = Math.max(this.#arrivedAfterMs ?? 0, Math.round(nowMs - this.#sinceMs));
   }
 
   /** Writes the record if it has changed. */
   save(): void {
     if (!this.#isChanged) return;
     this.#isChanged = false;
-    const record = { ledIn: this.#ledIn, origins: [...this.#origins], proven: [...this.#proven] };
-    this.#dependencies.store.write(record);
+    const arrivedAfterMs = this.#arrivedAfterMs;
+    this.#dependencies.store.write({
+      ledIn: this.#ledIn,
+      origins: [...this.#origins],
+      proven: [...this.#proven],
+      ...(arrivedAfterMs !== undefined && { arrivedAfterMs }),
+    });
   }
 
   #takeOver(gaps: readonly Gap[]): void {

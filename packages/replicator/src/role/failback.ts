@@ -1,17 +1,19 @@
 import { never } from './deadlines.ts';
+import type { ModePolicy } from './modes/policy.ts';
 import type { Turn } from './state.ts';
 
 /**
  * Whether a standby with a higher priority leaves the VIPs with a MASTER that wants to keep them. It waits for the site's `preempt_delay`,
- * and until its paths have been steady. keepalived cannot do that, because it would delay the planned moves too.
+ * until its paths have been steady, and for the guard of moves. keepalived cannot do that, because it would delay the planned moves too.
  */
-export function delaysFailback({ state, facts, time }: Turn): boolean {
+export function delaysFailback({ state, facts, time }: Turn, policy: ModePolicy): boolean {
   const { priority, mastering, failbackDelayMs = 0 } = facts.vrrp;
   // The last beacon counts however old it is. If the MASTER has died, VRRP replaces it with any priority.
   const [master] = [...facts.peers.values()]
     .filter((it) => it.isMaster)
     .sort((a, b) => b.atMs - a.atMs);
   const rival = master?.priority;
+  state.awaitsGuard = false;
   if (mastering || !priority || !rival) {
     state.outranksSinceMs = never;
     return false;
@@ -23,7 +25,10 @@ export function delaysFailback({ state, facts, time }: Turn): boolean {
   if (isForced || priority.ready <= rival.current) return false;
   const delayEndMs = failbackDelayMs > 0 ? state.outranksSinceMs + failbackDelayMs : 0;
   const hasWaited = time.hasPassed(Math.max(delayEndMs, state.paths.calmAtMs));
-  if (hasWaited && !facts.reach?.isPending) return false;
+  const isDue = hasWaited && !facts.reach?.isPending;
+  // Where the traffic follows the leader, a higher priority moves nothing.
+  state.awaitsGuard = isDue && facts.barsFailback === true && !policy.followsLeader;
+  if (isDue && !state.awaitsGuard) return false;
   state.delayedAtMs = facts.nowMs;
   return true;
 }

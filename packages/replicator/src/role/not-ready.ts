@@ -18,6 +18,7 @@ export type NotReadyReason =
   | 'path'
   | 'path-pending'
   | 'path-flapping'
+  | 'move-failed'
   | 'no-quorum'
   | 'no-active-node'
   | 'unconfirmed';
@@ -124,8 +125,12 @@ function lagOf({ readiness }: RoleOptions, { nowMs, waitingSinceMs }: Facts): No
 
 /** A MASTER stays ready until it has a better standby. */
 export function pathFaultOf({ paths }: Readonly<RoleState>, facts: Facts): NotReady | null {
-  if (!facts.reach || facts.vrrp.mastering) return null;
-  if (facts.reach.failure !== null) return { reason: 'path', text: facts.reach.failure };
+  if (facts.vrrp.mastering) return null;
+  if (facts.reach?.failure) return { reason: 'path', text: facts.reach.failure };
+  if (facts.failedMove) {
+    const text = `the last move to it has failed: ${facts.failedMove.replace(/\.$/, '')}`;
+    return { reason: 'move-failed', text };
+  }
   // Where standbys forward, each return to readiness moves traffic.
   if (!paths.isFlapping || !facts.needsActiveNode) return null;
   return {

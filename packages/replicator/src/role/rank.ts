@@ -48,7 +48,7 @@ export function rankOf(turn: Turn, policy: ModePolicy): Rank {
   const offered = isOut || !state.isEligible ? 0 : policy.trackValue(turn);
   if (!policy.electsWithoutQuorum) return { value: offered, ageMs: TrackAge.fresh };
   state.masterSinceMs = time.since(facts.vrrp.mastering, state.masterSinceMs);
-  const isDelayed = delaysFailback(turn);
+  const isDelayed = delaysFailback(turn, policy);
   if (hasFailedCheck(turn)) return { value: 0, ageMs: TrackAge.old };
   return facts.vrrp.mastering
     ? masterRank(turn, offered)

@@ -168,6 +168,8 @@ export interface RoleState {
   paths: PathMemory;
   /** As BACKUP it has a higher priority than the MASTER. */
   outranksSinceMs: number;
+  /** Its failback waits only for the guard of moves. */
+  awaitsGuard: boolean;
   /** When it last delayed its failback. */
   delayedAtMs: number;
 
@@ -236,6 +238,10 @@ export interface Facts {
   readonly sharedStateLack?: string | null;
   /** Why a firewall that has joined must not take traffic yet. */
   readonly joinBar?: string | null;
+  /** Why the last move to this firewall has failed. */
+  readonly failedMove?: string | null;
+  /** The guard of moves has not allowed a failback in this epoch. */
+  readonly barsFailback?: boolean;
   readonly restore: RestorePhase;
 }
 

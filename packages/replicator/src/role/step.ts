@@ -62,6 +62,7 @@ export const initialState: Readonly<RoleState> = {
   checkedPriority: 0,
   paths: noPathMemory,
   outranksSinceMs: never,
+  awaitsGuard: false,
   delayedAtMs: Number.NEGATIVE_INFINITY,
   injection: 'blocked',
   trackValue: 0,

@@ -23,6 +23,8 @@ export class PacketMeter {
   #strayUntilMs = Number.NEGATIVE_INFINITY;
   #hadVips = false;
   #rate = 0;
+  /** The last count has ended a whole interval. */
+  #hasRate = false;
 
   constructor(dependencies: PacketMeterDependencies) {
     this.#dependencies = dependencies;
@@ -35,6 +37,11 @@ export class PacketMeter {
   get forwards(): boolean {
     if (this.#hasLostVips) return false;
     return this.#dependencies.clock.nowMs() - this.#packetAtMs < 1000 * recentSeconds;
+  }
+
+  /** No packet has passed lately, not even since the last count. */
+  get isIdle(): boolean {
+    return this.#hasRate && !this.forwards && this.#packets === this.#dependencies.kernel.forwardedPackets();
   }
 
   get packetsPerSecond(): number {
@@ -55,6 +62,7 @@ export class PacketMeter {
     if (elapsedMs < intervalMs || nowMs < this.#strayUntilMs) return;
     const packets = kernel.forwardedPackets();
     const added = Math.max(0, packets - (this.#packets ?? packets));
+    this.#hasRate = this.#packets !== undefined;
     this.#packets = packets;
     this.#countedAtMs = nowMs;
     this.#rate = Math.ceil((1000 * added) / elapsedMs);

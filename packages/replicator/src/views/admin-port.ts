@@ -93,6 +93,8 @@ export interface DrillRequest {
   readonly group: string | null;
   /** Whether it is moved back when it has been there. */
   readonly returns: boolean;
+  /** The target is tested even if its rules differ. */
+  readonly isForced?: boolean;
 }
 
 /** What a failover drill has shown (ADR 6). */
@@ -146,11 +148,11 @@ export interface AdminPort {
    * Moves leadership and, where VRRP follows, the virtual addresses, once the target is in sync. With a traffic group only that moves, and
    * leadership only with the first one (rule A5). Rejects with an `RefusalError`.
    */
-  transfer(target: string, group?: string | null): Promise<void>;
+  transfer(target: string, group?: string | null, isForced?: boolean): Promise<void>;
   /** Has a ready member take over and, if wanted, gives it back, and measures both; asked of the active node. Rejects with an `RefusalError`. */
   drill(request: DrillRequest): Promise<DrillReport>;
   /** Hands everything over and carries nothing until `undrain`, also not by accident. Rejects with an `RefusalError`. */
-  drain(isPersistent?: boolean): Promise<void>;
+  drain(isPersistent?: boolean, isForced?: boolean): Promise<void>;
   undrain(): Promise<void>;
   /**
    * Changes who is a member. Only the leader does it: in VRRP's mode `follow` a firewall takes leadership for it, elsewhere the refusal

@@ -19,7 +19,7 @@ async function oneSession() {
     },
   };
   const sessions = new FollowedSessions([null, { id: 1, flow: new FlowRecord() }], {
-    counter: { watch, watchAlso: watch, read: async () => counts },
+    counter: { watch, watchAlso: watch, read: async () => ({ sessions: counts }) },
     lookup: { idsOf: async () => [kernel.id] },
   });
   await sessions.start();

@@ -3,8 +3,8 @@ import type { Mover } from '../../src/operator/guard/judgement.ts';
 import { noCounts } from '../../src/operator/guard/session-history.ts';
 import { SessionWatch } from '../../src/operator/guard/session-watch.ts';
 
-/** Where the packets of the client and of the server pass: the origin, the target, dropped by the target, or none. `r`: they only retransmit. */
-type Packets = `${'o' | 't' | 'd' | '-'}${'o' | 't' | 'd' | '-'}${'r' | ''}`;
+/** Where the packets of the client and of the server pass: the origin, the target, dropped by the target, or none. `r`: they only retransmit. `c`: it is closed. */
+type Packets = `${'o' | 't' | 'd' | '-'}${'o' | 't' | 'd' | '-'}${'r' | 'c' | ''}`;
 
 interface Story {
   /** By the time since the move. */
@@ -17,7 +17,13 @@ interface Story {
   readonly targetAnswersMs?: number;
   readonly targetKeepsMs?: number;
   readonly pathFailure?: string;
+  readonly arrivalMs?: number;
+  readonly isService?: true;
+  /** It does not answer the origin's probe. */
+  readonly deadHost?: 'client' | 'server';
 }
+
+const hosts = ['client', 'server'].map((address) => ({ address, port: 9 }));
 
 async function judge(story: Story) {
   const { sessions = 10, isTcp = true, mover = 'vrrp', returned = 'oo', hookMs = 0 } = story;
@@ -33,17 +39,28 @@ async function judge(story: Story) {
     it.arrived += 1;
     if (packets[side] === 'd') return;
     it.forwarded += 1;
+    if (packets.endsWith('c')) it.closed += 1;
     it.exit = [isOrigin ? 'wan' : 'eno1', 'lan'][side];
     if (isTcp) it.acked = packets.endsWith('r') ? Math.max(1, it.acked) : it.acked + 1;
   };
   const watch = new SessionWatch(
     { origin: 'fw1', target: 'fw2', mover },
-    each(() => ({ family: 'ipv4', isTcp, interfaces: ['lan', 'wan'] }) as const),
+    each(
+      () =>
+        ({
+          family: 'ipv4',
+          isTcp,
+          interfaces: ['lan', 'wan'],
+          hosts,
+          isService: story.isService,
+        }) as const,
+    ),
     {
       read: async (firewall) => {
         if (firewall === 'target' && nowMs > targetAnswersMs) throw new Error('it did not answer');
-        return counts[firewall];
+        return { counts: counts[firewall], isArriving: nowMs < (story.arrivalMs ?? -Infinity) };
       },
+      isAlive: async ({ address }) => address !== story.deadHost,
       pathFailure: () => story.pathFailure,
       isHookRunning: () => nowMs < hookMs,
       sleep: async (ms) => {
@@ -64,7 +81,7 @@ async function judge(story: Story) {
   return { ...(await watch.conclude(true)), mustReturn, stayMs };
 }
 
-describe("a drill's traffic", () => {
+describe("a move's traffic", () => {
   it('fails if the target gives the VIPs up for a dead path', async () => {
     const story = { moved: () => 'oo', targetKeepsMs: 500, pathFailure: 'wan of fw2 is dead' };
     expect(await judge(story)).toMatchObject({
@@ -87,6 +104,11 @@ describe("a drill's traffic", () => {
     [
       'a pause while a hook runs',
       { moved: (ms) => (ms < 9_000 ? 't-r' : 'tt'), mover: 'hook', hookMs: 8_000 },
+    ],
+    ['a lease that takes 12 s', { moved: (ms) => (ms < 12_000 ? 'd-r' : 'tt'), arrivalMs: 12_500 }],
+    [
+      'a lease, after which one session retransmits much later',
+      { moved: (ms, at) => (ms < 12_000 ? 'd-r' : at > 0 ? 'tt' : '--'), arrivalMs: 12_500 },
     ],
   ])('passes with %s', async (_, story) => {
     expect(await judge(story)).toMatchObject({ result: 'passed', mustReturn: false });
@@ -111,6 +133,11 @@ describe("a drill's traffic", () => {
       /on wan .* virtual MAC/,
     ],
     ['only retransmissions in both directions', { moved: () => 'ttr' }, /stalled on fw2/],
+    [
+      'unanswered new connections',
+      { moved: () => 't-r', sessions: 1, isService: true },
+      /on wan .* gratuitous ARP/,
+    ],
     ['a target that receives nothing', { moved: () => '--' }, /on lan and wan stalled/],
     [
       'a last request without an answer',
@@ -122,6 +149,29 @@ describe("a drill's traffic", () => {
     expect(traffic).toMatchObject({ result: 'failed', mustReturn: true });
     expect(traffic.message).toMatch(message);
     expect(traffic.stayMs).toBeLessThanOrEqual(2_250);
+  });
+
+  it.each<[string, Story]>([
+    ['the only server dies', { moved: () => 't-r', returned: 'o-r', deadHost: 'server' }],
+    ['the only client dies', { moved: () => '--', returned: '--', deadHost: 'client' }],
+    [
+      'a client stops opening connections',
+      { moved: () => '--', returned: '--', sessions: 1, isService: true },
+    ],
+    ['the server resets its sessions', { moved: (ms) => (ms < 300 ? '-tc' : '--') }],
+    [
+      'the only session loses four packets',
+      { moved: (ms) => (ms <= 1_000 ? 't-r' : '--'), sessions: 1 },
+    ],
+    ['the target drops a single packet', { moved: (ms) => (ms < 300 ? 'd-' : '--'), sessions: 1 }],
+  ])('does not return if %s', async (_, story) => {
+    expect(await judge(story)).toMatchObject({ result: 'untested', mustReturn: false });
+  });
+
+  it('fails when the time for a lease is over', async () => {
+    const traffic = await judge({ moved: () => 'd-r', arrivalMs: 30_000 });
+    expect(traffic).toMatchObject({ result: 'failed', mustReturn: true });
+    expect(traffic.stayMs).toBeLessThan(32_000);
   });
 
   it('finds traffic that stays behind and pauses, although the target does not count', async () => {

@@ -96,6 +96,10 @@ export class MemberComparison implements Comparison {
     ];
   }
 
+  hasCompared(member: string): boolean {
+    return this.#result.members.includes(member);
+  }
+
   get #pending(): string[] {
     if (this.#status === null) return [];
     return firewallsToCompare(this.#status).filter((id) => !this.#result.members.includes(id));

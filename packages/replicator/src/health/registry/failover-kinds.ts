@@ -27,6 +27,10 @@ const readinessReasons: Readonly<Record<NotReadyReason, Partial<ProblemKind>>> =
     remedy:
       'Find the interface in the log of that firewall, and check its cable and its switch port.',
   },
+  'move-failed': {
+    remedy:
+      'Repair what the message names. Then run `raftwall drill` on the MASTER, which tests that firewall again.',
+  },
   'no-quorum': passing,
   'no-active-node': {
     remedy: 'Start keepalived and raftwalld on the firewall that should have the VIPs.',

@@ -9,7 +9,7 @@ import { pause, until } from '../../tasks.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import { listText } from '../../wording.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
-import { requireQuorum } from '../member/quorum.ts';
+import { requireQuorum, throughLog } from '../member/quorum.ts';
 import type { StatusBoard } from '../status/status-board.ts';
 
 export interface SwitchoverOptions {
@@ -25,6 +25,8 @@ const readyMsMax = 2_000;
 const transferRetryMs = 200;
 /** Members step back for at least 3 s after each handover. */
 const pinRenewalMs = 1_000;
+/** How long a firewall may need after a move until it can take the traffic back. */
+const returnMs = 30_000;
 
 /** A planned move of traffic and leadership to a member that is ready for them. */
 export class Switchover {
@@ -50,16 +52,41 @@ export class Switchover {
    * Resolves when `target` is active, for one traffic group or, with null, for all.
    *
    * @param catchUpMsMax How long a target is waited for whose kernel is not in sync yet.
+   * @param before Runs when the target is ready, and may still refuse the move.
    * @throws {RefusalError} If it cannot carry the traffic, or did not become active in time.
    */
-  async run(target: string, group: string | null, catchUpMsMax: number): Promise<void> {
+  async run(
+    target: string,
+    group: string | null,
+    catchUpMsMax: number,
+    before?: () => Promise<void>,
+  ): Promise<void> {
     const { options } = this.#node;
     const groups = options.groups.filter(({ name }) => group === null || name === group);
     if (groups.length === 0) throw unknownGroup(group ?? '', options.groups);
     await this.#inTurn(target, catchUpMsMax, async () => {
+      if (before !== undefined) await before();
       await this.#move(groups, target, true);
       for (const { name } of groups) await this.#requireKept(name, target);
     });
+  }
+
+  /** For a target that has just given the traffic away. */
+  runWhenReady(target: string, group: string | null): Promise<void> {
+    return this.whenReady(() => throughLog(this.run(target, group, 0)));
+  }
+
+  /** Repeats a move while its target is not ready, or another move is about to end. */
+  async whenReady<T>(move: () => Promise<T>): Promise<T> {
+    const { clock } = this.#node.dependencies;
+    for (const deadlineMs = clock.nowMs() + returnMs; ; await pause(clock, transferRetryMs)) {
+      try {
+        return await move();
+      } catch (error) {
+        const isEarly = error instanceof RefusalError && ['not-ready', 'busy'].includes(error.code);
+        if (!isEarly || clock.nowMs() > deadlineMs) throw error;
+      }
+    }
   }
 
   /** For a short stay: leadership moves only if the traffic follows it. Resolves when `target` has activated. */
@@ -106,6 +133,12 @@ export class Switchover {
   notReadyText(member: string): string | null {
     const reason = this.#board.reportOf(member)?.notReadyReason;
     return reason ? `${member} is not ready: ${reason}` : null;
+  }
+
+  /** The same as a sentence, only if the reason is a move that has failed there. */
+  failedMoveOf(member: string): string | null {
+    const hasFailed = this.#board.reportOf(member)?.notReady?.reason === 'move-failed';
+    return hasFailed ? `${this.notReadyText(member)}.` : null;
   }
 
   async #inTurn(target: string, catchUpMsMax: number, move: () => Promise<void>): Promise<void> {

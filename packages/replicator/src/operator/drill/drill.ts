@@ -1,10 +1,12 @@
+import { randomUUID } from 'node:crypto';
 import { RefusalError } from '../../errors.ts';
 import { activeOf } from '../../role/state.ts';
-import { pause, until } from '../../tasks.ts';
+import { until } from '../../tasks.ts';
 import type { DrillMove, DrillReport, DrillRequest } from '../../views/admin-port.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import { type Switchover, unknownGroup } from '../changes/switchover.ts';
-import type { MoveState, TrafficWatch } from '../guard/session-watch.ts';
+import type { MoveGuard } from '../guard/move-guard.ts';
+import type { PlannedMoves } from '../guard/planned-moves.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import { throughLog } from '../member/quorum.ts';
 import { MoveWatch } from './move-watch.ts';
@@ -25,8 +27,8 @@ export interface DrillDependencies {
   readonly probe: FlowProbe;
   readonly status: () => NodeStatus;
   readonly switchover: Switchover;
-  /** Absent where no kernel counts packets. */
-  readonly watchTraffic?: ((target: string, group: string) => Promise<TrafficWatch>) | undefined;
+  readonly guard: MoveGuard;
+  readonly moves: Pick<PlannedMoves, 'requireNoWorse' | 'forgive'>;
 }
 
 interface Plan {
@@ -35,9 +37,15 @@ interface Plan {
   readonly address: string | null;
   readonly target: string;
   readonly returns: boolean;
-  readonly traffic: TrafficWatch | undefined;
   /** Sessions suffer on the target, so nothing waits for the probe any longer. */
   mustReturn: boolean;
+}
+
+/** The traffic is on the target. */
+interface Visit {
+  readonly there: DrillMove;
+  /** Until then, a firewall with a higher priority leaves it there. */
+  readonly release: () => Promise<void>;
 }
 
 const lookMs = 2;
@@ -45,9 +53,6 @@ const lookMs = 2;
 const firstAnswerMs = 500;
 /** The first packet may come after the activation. */
 const lastPacketMs = 3_000;
-/** How long this node may need until it can take the traffic back. */
-const returnMs = 30_000;
-const retryMs = 200;
 
 /** A planned move to a ready member and back (ADR 6). It runs on the active node, and is judged by the forwarded traffic. */
 export class Drill {
@@ -61,9 +66,9 @@ export class Drill {
   }
 
   /** @throws {RefusalError} If it cannot begin, or the first move failed. */
-  async run({ returns, ...request }: DrillRequest): Promise<DrillReport> {
+  async run({ returns, isForced = false, ...request }: DrillRequest): Promise<DrillReport> {
     const { groups } = this.#node.options;
-    const { status, switchover, watchTraffic } = this.#dependencies;
+    const { status, switchover, moves } = this.#dependencies;
     const group = request.group ?? groups[0]!.name;
     const addresses = groups.find(({ name }) => name === group)?.virtualAddresses;
     if (addresses === undefined) throw unknownGroup(group, groups);
@@ -72,99 +77,75 @@ export class Drill {
     this.#requireActive(group, target);
     if (!returns) switchover.requireLasting(target, group, status());
     this.#isRunning = true;
-    let traffic: TrafficWatch | undefined;
     try {
+      if (!isForced) await moves.requireNoWorse(target, [group]);
+      await moves.forgive(target);
       await switchover.requireTarget(target);
-      traffic = await watchTraffic?.(target, group);
-      // The choice of sessions has taken some seconds.
-      this.#requireActive(group, target);
       const address = addresses[0] ?? null;
-      return await this.#perform({ group, address, target, returns, traffic, mustReturn: false });
+      return await this.#perform({ group, address, target, returns, mustReturn: false });
     } finally {
-      await traffic?.close();
       this.#isRunning = false;
     }
   }
 
   async #perform(plan: Plan): Promise<DrillReport> {
     const { group, target } = plan;
-    const there = await this.#visit(plan);
-    const moves = [there];
-    const remarks = [plan.mustReturn ? null : remarkOn(there)];
-    if (plan.returns || plan.mustReturn) {
-      try {
-        const back = await this.#return(plan);
-        moves.push(back);
-        remarks.push(untimedRemark(back));
-      } catch (error) {
-        if (!(error instanceof RefusalError)) throw error;
-        remarks.unshift(`${group} was not moved back: ${error.message}`);
-      }
-    }
-    const hasReturned = moves.length > 1;
-    const traffic = await plan.traffic?.conclude(hasReturned);
+    const { guard, switchover } = this.#dependencies;
+    const { node } = this.#node.options;
+    let visit: Promise<Visit> | undefined;
+    let back: DrillMove | undefined;
+    const guarded = await guard.begin(
+      { id: randomUUID(), kind: 'drill', groups: [group], targets: [target] },
+      {
+        isAlways: plan.returns,
+        onJudged: async (mustReturn) => {
+          plan.mustReturn = mustReturn;
+          await visit?.then(
+            ({ release }) => release(),
+            () => 'is thrown below',
+          );
+        },
+        run: async () => {
+          const moveBack = (): Promise<void> => throughLog(switchover.run(node, group, 0));
+          // The wait for this node's readiness is no part of the move.
+          back = await switchover.whenReady(() => this.#timed(plan, target, node, moveBack));
+        },
+      },
+    );
+    visit = this.#visit(plan);
+    visit.catch(guarded.cancel);
+    const { traffic, hasReturned, returnError } = await guarded.outcome;
+    const { there } = await visit;
     const stays = !plan.returns && traffic?.result !== 'failed';
     // Leadership follows now. So does the traffic, if it had returned for sessions that turned out to be idle.
-    if (stays) await this.#whenReady(() => this.#transfer(target, group));
+    if (stays) await switchover.runWhenReady(target, group);
+    const remarks = [
+      returnError && `${group} was not moved back: ${returnError}`,
+      plan.mustReturn ? null : remarkOn(there),
+      back && untimedRemark(back),
+    ];
     return {
       group,
       virtualAddress: plan.address,
-      moves: stays ? [there] : moves,
+      moves: stays || back === undefined ? [there] : [there, back],
       returned: hasReturned && !stays,
       remark: remarks.filter(Boolean).join('; ') || null,
       ...(traffic && { traffic }),
     };
   }
 
-  /** Moves the traffic to the target, and keeps it there until it is judged. */
-  async #visit(plan: Plan): Promise<DrillMove> {
-    const { group, target, traffic } = plan;
+  async #visit(plan: Plan): Promise<Visit> {
+    const { group, target } = plan;
     const { switchover, status } = this.#dependencies;
-    let isPending = true;
-    const state = (): MoveState => {
-      if (this.#activeOf(group) === target) return 'moved';
-      return isPending ? 'pending' : 'over';
-    };
-    const judged = traffic?.follow(state).then((mustReturn) => {
-      plan.mustReturn = mustReturn;
-    });
+    // The choice of sessions has taken some seconds.
+    this.#requireActive(group, target);
     const needsPin = plan.returns && switchover.mayBePreempted(target, group, status());
-    let release: (() => Promise<void>) | undefined;
-    try {
-      return await this.#timed(plan, this.#node.options.node, target, async () => {
-        await throughLog(switchover.moveTraffic(target, group));
-        isPending = false;
-        if (needsPin) release = switchover.pin(target, group);
-      });
-    } finally {
-      isPending = false;
-      await judged;
-      await release?.();
-    }
-  }
-
-  #return(plan: Plan): Promise<DrillMove> {
-    const { node } = this.#node.options;
-    return this.#whenReady(() =>
-      this.#timed(plan, plan.target, node, () => this.#transfer(node, plan.group)),
-    );
-  }
-
-  /** It does not wait for a target that is not ready, because that time is no part of the move. */
-  #transfer(to: string, group: string): Promise<void> {
-    return throughLog(this.#dependencies.switchover.run(to, group, 0));
-  }
-
-  async #whenReady<T>(move: () => Promise<T>): Promise<T> {
-    const { clock } = this.#node.dependencies;
-    for (const deadlineMs = clock.nowMs() + returnMs; ; await pause(clock, retryMs)) {
-      try {
-        return await move();
-      } catch (error) {
-        const isEarly = error instanceof RefusalError && error.code === 'not-ready';
-        if (!isEarly || clock.nowMs() > deadlineMs) throw error;
-      }
-    }
+    let release = async (): Promise<void> => undefined;
+    const there = await this.#timed(plan, this.#node.options.node, target, async () => {
+      await throughLog(switchover.moveTraffic(target, group));
+      if (needsPin) release = switchover.pin(target, group);
+    });
+    return { there, release };
   }
 
   async #timed(
@@ -233,6 +214,11 @@ export class Drill {
     const { node } = this.#node.options;
     const found = members.find(({ id, ready, reachable }) => id !== node && ready && reachable);
     if (found !== undefined) return found.id;
+    // A drill is the way to test such a firewall again.
+    const failed = members.find(
+      ({ id }) => id !== node && this.#dependencies.switchover.failedMoveOf(id),
+    );
+    if (failed !== undefined) return failed.id;
     if (members.some(({ trial }) => trial))
       throw new RefusalError(
         'unsupported',

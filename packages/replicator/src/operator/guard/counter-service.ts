@@ -3,23 +3,28 @@ import { formats, topic } from '../../calls/topic.ts';
 import type { NodeContext } from '../../log/node-context.ts';
 import { Turns } from '../../tasks.ts';
 import { FollowedSessions } from './followed-sessions.ts';
-import type { DrillKernel, EntryLookup, SessionCounter } from './port.ts';
-import type { SessionCounts } from './session-history.ts';
+import type { CountingKernel, Endpoint, EntryLookup, SessionCounter } from './port.ts';
 import { entriesOf, type SessionEntry } from './session-sample.ts';
-import { reasonOf } from './session-watch.ts';
+import { type Reading, reasonOf } from './session-watch.ts';
 
 export interface CounterServiceDependencies extends Pick<NodeContext, 'clock' | 'logger'> {
   readonly calls: PeerCalls;
-  readonly kernel: DrillKernel;
+  readonly kernel: CountingKernel;
+  /** As in a `Reading`. */
+  readonly isArriving: () => boolean;
 }
 
 type Request =
-  | { readonly verb: 'watch'; readonly keys: readonly string[] }
+  | {
+      readonly verb: 'watch';
+      readonly keys: readonly string[];
+      readonly services?: readonly Endpoint[];
+    }
   | { readonly verb: 'read' | 'end' };
 
-interface Answer {
-  /** In the order of the keys. */
-  readonly counts?: readonly SessionCounts[];
+interface Answer extends Partial<Reading> {
+  /** It counts the services too. Release 0.5.0 does not. */
+  readonly hasServices?: true;
   readonly error?: string;
 }
 
@@ -37,12 +42,12 @@ export const drillCounters = topic<Request & { readonly drill: string }, Answer>
   formats.json(),
 );
 
-/** The rules are removed if the drill's node is silent for this long. */
+/** The rules are removed if the move's origin is silent for this long. */
 const leaseMs = 60_000;
 /** `watch` reads the whole conntrack table. */
 const answerMs = { watch: 30_000, read: 2_000, end: 1_000 } as const;
 
-/** Lends this firewall's counter to one drill at a time, which may run on another member. */
+/** Lends this firewall's counter to one move at a time, which another member may be judging. */
 export class CounterService {
   readonly #dependencies: CounterServiceDependencies;
   readonly #turns = new Turns();
@@ -56,17 +61,16 @@ export class CounterService {
   }
 
   /** Asks the service of another member. @throws {Error} With the reason why it does not count. */
-  async ask(member: string, drill: string, request: Request): Promise<readonly SessionCounts[]> {
+  async ask(member: string, drill: string, request: Request): Promise<Answer> {
     const { calls } = this.#dependencies;
     const timeoutMs = answerMs[request.verb];
     const answer = await calls.ask(member, drillCounters, { drill, ...request }, { timeoutMs });
     if (answer === null) throw new Error('it did not answer');
-    const { counts = [], error } = answer;
-    if (error !== undefined) throw new Error(error);
-    return counts;
+    if (answer.error !== undefined) throw new Error(answer.error);
+    return answer;
   }
 
-  /** Takes or renews the lease. @throws {Error} If another drill has it. */
+  /** Takes or renews the lease. @throws {Error} If another move has it. */
   use<T>(drill: string, work: (lease: Lease) => Promise<T>): Promise<T> {
     const { clock, kernel } = this.#dependencies;
     return this.#turns.take(async () => {
@@ -77,25 +81,28 @@ export class CounterService {
         cancelExpiry: () => undefined,
         sessions: null,
       };
-      if (this.#lease.drill !== drill) throw new Error('another drill is running there');
+      if (this.#lease.drill !== drill) throw new Error('another move is being judged there');
       this.#lease.cancelExpiry();
       this.#lease.cancelExpiry = clock.setTimer(leaseMs, () => void this.end(drill));
       return await work(this.#lease);
     });
   }
 
-  watch(drill: string, entries: readonly (SessionEntry | null)[]): Promise<void> {
+  watch(
+    drill: string,
+    entries: readonly (SessionEntry | null)[],
+    services: readonly Endpoint[],
+  ): Promise<void> {
     return this.use(drill, (lease) => {
       lease.sessions = new FollowedSessions(entries, lease);
-      return lease.sessions.start();
+      return lease.sessions.start(services);
     });
   }
 
-  /** @returns the counts in the order of the entries */
-  read(drill: string): Promise<readonly SessionCounts[]> {
+  read(drill: string): Promise<Reading> {
     return this.use(drill, async ({ sessions }) => {
       if (sessions === null) throw new Error('its counters were removed');
-      return await sessions.read();
+      return { counts: await sessions.read(), isArriving: this.#dependencies.isArriving() };
     });
   }
 
@@ -110,7 +117,7 @@ export class CounterService {
       await lease.counter.remove().catch((error) => {
         this.#dependencies.logger.warn(
           {},
-          `Could not remove a drill's counters: ${reasonOf(error)}`,
+          `Could not remove the counters of a move: ${reasonOf(error)}`,
         );
       });
     });
@@ -122,10 +129,11 @@ export class CounterService {
         await this.watch(
           request.drill,
           await entriesOf(request.keys, this.#dependencies.kernel.scan),
+          request.services ?? [],
         );
-        return {};
+        return { hasServices: true };
       case 'read':
-        return { counts: await this.read(request.drill) };
+        return await this.read(request.drill);
       case 'end':
         await this.end(request.drill);
         return {};

@@ -1,6 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { EntryLookup, SessionCounter } from './port.ts';
-import { noCounts, type SessionCounts, sides } from './session-history.ts';
+import { type Endpoint, type EntryLookup, type SessionCounter, serviceKey } from './port.ts';
+import { noCounts, type SessionCounts, sumOf } from './session-history.ts';
 import type { SessionEntry } from './session-sample.ts';
 
 export interface FollowedSessionsDependencies {
@@ -21,6 +21,7 @@ interface Followed {
 export class FollowedSessions {
   readonly #sessions: readonly (Followed | null)[];
   readonly #present: readonly Followed[];
+  #services: readonly Endpoint[] = [];
   readonly #dependencies: FollowedSessionsDependencies;
 
   /** @param entries null for a session that this kernel lacks */
@@ -33,17 +34,22 @@ export class FollowedSessions {
     this.#dependencies = dependencies;
   }
 
-  start(): Promise<void> {
-    return this.#dependencies.counter.watch(this.#present.flatMap(({ ids }) => ids));
+  start(services: readonly Endpoint[] = []): Promise<void> {
+    const ids = this.#present.flatMap((it) => it.ids);
+    this.#services = services;
+    return this.#dependencies.counter.watch(ids, services);
   }
 
-  /** @returns the counts in the order of the entries */
+  /** @returns the counts in the order of the entries, and then of the services */
   async read(): Promise<readonly SessionCounts[]> {
-    const counts = await this.#dependencies.counter.read();
+    const { sessions, services } = await this.#dependencies.counter.read();
     await this.#watchNewEntries();
-    return this.#sessions.map((session) =>
-      sumOf((session?.ids ?? []).map((id) => counts.get(id) ?? noCounts())),
-    );
+    return [
+      ...this.#sessions.map((it) =>
+        sumOf((it?.ids ?? []).map((id) => sessions.get(id) ?? noCounts())),
+      ),
+      ...this.#services.map((it) => services.get(serviceKey(it)) ?? noCounts()),
+    ];
   }
 
   async #watchNewEntries(): Promise<void> {
@@ -58,20 +64,4 @@ export class FollowedSessions {
     }
     if (added.length > 0) await counter.watchAlso(added);
   }
-}
-
-function sumOf(entries: readonly SessionCounts[]): SessionCounts {
-  const sum = noCounts();
-  for (const counts of entries) {
-    for (const side of sides) {
-      const total = sum[side];
-      const { arrived, forwarded, acked, exit } = counts[side];
-      total.arrived += arrived;
-      total.forwarded += forwarded;
-      // The first number of a later entry may be one that an earlier entry has counted.
-      total.acked += total.acked === 0 ? acked : Math.max(0, acked - 1);
-      total.exit ||= exit;
-    }
-  }
-  return sum;
 }

@@ -1,3 +1,4 @@
+import type { Endpoint } from './port.ts';
 import { opposite, type Side, sides } from './session-history.ts';
 import { type LiveSession, pauseRounds, roundMs, type WatchedSession } from './watched-session.ts';
 
@@ -25,14 +26,33 @@ const patience: Readonly<Record<Mover, { pauseMs: number; strayMs: number }>> = 
   free: { pauseMs: 5_000, strayMs: Number.POSITIVE_INFINITY },
 };
 /** The wait for the next packets of sparse sessions. */
-const sparseMs = 6_000;
+export const sparseMs = 6_000;
 /** Fewer sessions may stop together by chance. */
 const coincidenceMax = 3;
+/** A lossy link may lose so many requests in a row. */
+const lossesMax = 4;
+/** So many hosts hardly fail together, just as the traffic moves. */
+const manyHosts = 3;
 
 /** One side of a session. */
 interface End {
   readonly session: WatchedSession;
   readonly side: Side;
+}
+
+interface Interface {
+  readonly finding: InterfaceFinding;
+  /** They have stopped, for which the target may be to blame. */
+  readonly silent: readonly End[];
+}
+
+export interface JudgementInputs {
+  readonly mover: Mover;
+  /** When the target was active, and had all that comes with the role. */
+  readonly settledRound: number;
+  readonly round: number;
+  /** The addresses that have answered a probe of the origin. */
+  readonly aliveHosts: ReadonlySet<string>;
 }
 
 export function isFault({ state }: InterfaceFinding): boolean {
@@ -44,16 +64,13 @@ export class Judgement {
   readonly #mover: Mover;
   readonly #round: number;
   readonly #settledRound: number;
-  readonly #interfaces: readonly { finding: InterfaceFinding; silent: readonly End[] }[];
+  readonly #aliveHosts: ReadonlySet<string>;
+  readonly #interfaces: readonly Interface[];
   readonly #hasRecentStrays: boolean;
 
-  /** @param settledRound when the target was active, and its hook had finished */
-  constructor(
-    sessions: readonly WatchedSession[],
-    mover: Mover,
-    settledRound: number,
-    round: number,
-  ) {
+  constructor(sessions: readonly WatchedSession[], inputs: JudgementInputs) {
+    const { mover, settledRound, round } = inputs;
+    this.#aliveHosts = inputs.aliveHosts;
     this.#mover = mover;
     this.#round = round;
     this.#settledRound = settledRound;
@@ -85,6 +102,20 @@ export class Judgement {
     return this.#interfaces.some(({ silent }) => silent.length > 0);
   }
 
+  /** Sessions have stopped although their hosts work, so the traffic should return. */
+  get isSuspect(): boolean {
+    const areAlive = (ends: readonly End[]): boolean =>
+      new Set(ends.map((it) => hostOf(it).address)).size >= manyHosts ||
+      ends.some((it) => this.#isAlive(it));
+    return this.#interfaces.some(({ silent }) => areAlive(silent) && areAlive(silent.map(farEnd)));
+  }
+
+  /** The hosts of stopped sessions that send nothing. They may have failed just as the traffic moved. */
+  get doubtedHosts(): Endpoint[] {
+    const ends = this.#interfaces.flatMap(({ silent }) => [...silent, ...silent.map(farEnd)]);
+    return ends.filter((it) => !this.#isAlive(it)).map(hostOf);
+  }
+
   /** Some traffic still passed the origin a moment ago. It will either follow the move, or become a fault. */
   get isWaitingForStrays(): boolean {
     return this.#hasRecentStrays && this.#mover !== 'free';
@@ -102,6 +133,12 @@ export class Judgement {
 
   get #isPauseOver(): boolean {
     return this.#elapsedMs(this.#round) >= patience[this.#mover].pauseMs;
+  }
+
+  #isAlive(end: End): boolean {
+    return (
+      end.session.isSending(end.side, this.#round) || this.#aliveHosts.has(hostOf(end).address)
+    );
   }
 
   #elapsedMs(round: number): number {
@@ -125,8 +162,7 @@ export class Judgement {
   #stateOf(ends: readonly End[], continued: number): InterfaceFinding['state'] {
     if (this.#isPauseOver) {
       if (ends.some(({ session, side }) => session.isDropped(side, this.#round))) return 'dropped';
-      const unanswered = ends.filter((it) => this.#isUnanswered(it)).length;
-      if (unanswered > Math.min(continued, coincidenceMax)) return 'unanswered';
+      if (this.#unansweredOf(ends).some((it) => this.#isAlive(it))) return 'unanswered';
     }
     const lastStray = Math.max(...ends.map(({ session, side }) => session.lastStray(side)));
     if (this.#elapsedMs(lastStray) > patience[this.#mover].strayMs) return 'stray';
@@ -134,20 +170,43 @@ export class Judgement {
     return lastStray > this.#settledRound + pauseRounds ? 'stayed' : 'quiet';
   }
 
-  /** On free paths, the answers may pass a third firewall. Only TCP's acknowledgements show that. */
-  #isUnanswered({ session, side }: End): boolean {
-    const isKnown = this.#mover !== 'free' || session.live.isTcp;
-    return isKnown && session.isUnanswered(side, this.#round);
+  /** Empty if it may be chance. On free paths, the answers may pass a third firewall, and only TCP's acknowledgements show that. */
+  #unansweredOf(ends: readonly End[]): readonly End[] {
+    const roundsOf = ({ session, side }: End): number =>
+      this.#mover !== 'free' || session.live.isTcp
+        ? session.unansweredRounds(side, this.#round)
+        : 0;
+    const unanswered = ends.filter((it) => roundsOf(it) > 0);
+    const continued = ends.filter(({ session }) => session.hasContinued);
+    const losses = unanswered.reduce((sum, it) => sum + roundsOf(it), 0);
+    const isMany = weightOf(unanswered) > Math.min(continued.length, coincidenceMax);
+    return isMany && losses > lossesMax ? unanswered : [];
   }
 
   /** Both interfaces of a session fall silent. One whose packets reach the target, while the other's do not, is not the cause. */
   #silentOf(ends: readonly End[]): readonly End[] {
-    if (!this.#isPauseOver || ends.some(({ session }) => session.hasContinued)) return [];
+    if (!this.#isPauseOver) return [];
+    const unanswered = this.#unansweredOf(ends);
+    if (unanswered.length > 0 || ends.some(({ session }) => session.hasContinued))
+      return unanswered;
     const silent = ends.filter(({ session }) => session.isSilent(this.#round));
     const isCleared = silent.some(({ session, side }) => session.isOneWay(opposite(side)));
     const isSuspect = silent.some(({ session, side }) => session.isOneWay(side));
-    return silent.length > coincidenceMax && (isSuspect || !isCleared) ? silent : [];
+    return weightOf(silent) > coincidenceMax && (isSuspect || !isCleared) ? silent : [];
   }
+}
+
+/** A service counts for several sessions, because each of its connections has failed. */
+function weightOf(ends: readonly End[]): number {
+  return ends.reduce((sum, it) => sum + (it.session.live.isService ? coincidenceMax + 1 : 1), 0);
+}
+
+function farEnd({ session, side }: End): End {
+  return { session, side: opposite(side) };
+}
+
+function hostOf({ session, side }: End): Endpoint {
+  return session.live.hosts[side];
 }
 
 function endsByInterface(sessions: readonly WatchedSession[]): End[][] {

@@ -7,15 +7,32 @@ export type IdentifiedEntry = FlowFields & { readonly id: number };
 /** Visits each conntrack entry. The entry is reused. */
 export type EntryScan = (visit: (entry: IdentifiedEntry) => void) => Promise<void>;
 
-/** Counts the packets of some sessions in this kernel, by conntrack id. Each method rejects if the rules do not load. */
+/** A TCP or UDP port of a host. */
+export interface Endpoint {
+  readonly address: string;
+  readonly port: number;
+}
+
+/** A session or a service without packets is absent. */
+export interface Counts {
+  /** By conntrack id. */
+  readonly sessions: ReadonlyMap<number, SessionCounts>;
+  /** By `serviceKey`. All new TCP connections to one address and port count as if they were one session. */
+  readonly services: ReadonlyMap<string, SessionCounts>;
+}
+
+export function serviceKey({ address, port }: Endpoint): string {
+  return `${address} ${port}`;
+}
+
+/** Counts the packets of some sessions and services in this kernel. Each method rejects if the rules do not load. */
 export interface SessionCounter {
-  /** Counts some sessions of each interface. */
+  /** Counts some sessions of each interface, and the services that answer. */
   sample(): Promise<void>;
-  /** Counts these sessions instead. */
-  watch(ids: readonly number[]): Promise<void>;
+  /** Counts these instead. */
+  watch(ids: readonly number[], services: readonly Endpoint[]): Promise<void>;
   watchAlso(ids: readonly number[]): Promise<void>;
-  /** A session without packets is absent. */
-  read(): Promise<ReadonlyMap<number, SessionCounts>>;
+  read(): Promise<Counts>;
   remove(): Promise<void>;
 }
 
@@ -26,10 +43,12 @@ export interface EntryLookup {
   stop(): Promise<void>;
 }
 
-/** What a drill needs of a firewall's kernel. */
-export interface DrillKernel {
+/** What the judge of a move needs of a firewall's kernel. */
+export interface CountingKernel {
   readonly scan: EntryScan;
   newCounter(): Promise<SessionCounter>;
   /** The caller stops it. */
   newLookup(): EntryLookup;
+  /** Whether the host accepts or refuses a TCP connection from this firewall. It never rejects. */
+  isAlive(host: Endpoint): Promise<boolean>;
 }

@@ -3,6 +3,8 @@ interface DirectionCounts {
   arrived: number;
   forwarded: number;
   acked: number;
+  /** Release 0.5.0 does not count it. */
+  closed?: number;
   /** The outgoing interface; empty until a packet has left. */
   exit: string;
 }
@@ -15,8 +17,25 @@ export const sides: readonly Side[] = [0, 1];
 export type SessionCounts = readonly [DirectionCounts, DirectionCounts];
 
 export function noCounts(): SessionCounts {
-  const none = { arrived: 0, forwarded: 0, acked: 0, exit: '' };
+  const none = { arrived: 0, forwarded: 0, acked: 0, closed: 0, exit: '' };
   return [{ ...none }, { ...none }];
+}
+
+export function sumOf(entries: readonly SessionCounts[]): SessionCounts {
+  const sum = noCounts();
+  for (const counts of entries) {
+    for (const side of sides) {
+      const total = sum[side];
+      const { arrived, forwarded, acked, closed = 0, exit } = counts[side];
+      total.arrived += arrived;
+      total.forwarded += forwarded;
+      // The first number of a later entry may be one that an earlier entry has counted.
+      total.acked += total.acked === 0 ? acked : Math.max(0, acked - 1);
+      total.closed = (total.closed ?? 0) + closed;
+      total.exit ||= exit;
+    }
+  }
+  return sum;
 }
 
 export function opposite(side: Side): Side {
@@ -47,13 +66,16 @@ export class SessionHistory {
   readonly forwarded = [new Growth(), new Growth()] as const;
   /** A TCP endpoint has acknowledged new data. */
   readonly progress = new Growth();
+  /** An endpoint has closed or reset it, or a router has reported an error. */
+  isClosed = false;
   /** The interface that leads to each side. */
   readonly interfaces: [string, string] = ['', ''];
 
   note(round: number, counts: SessionCounts): void {
     let newAcks = 0;
     for (const side of sides) {
-      const { arrived, forwarded, acked, exit } = counts[side];
+      const { arrived, forwarded, acked, closed = 0, exit } = counts[side];
+      this.isClosed ||= closed > 0;
       this.arrived[side].note(round, arrived);
       this.forwarded[side].note(round, forwarded);
       this.interfaces[opposite(side)] ||= exit;

@@ -1,5 +1,7 @@
 import type { DrillTraffic } from '../../views/admin-port.ts';
-import { Judgement } from './judgement.ts';
+import type { MovePlan } from './guard-topic.ts';
+import { Judgement, sparseMs } from './judgement.ts';
+import type { Endpoint } from './port.ts';
 import type { SessionCounts } from './session-history.ts';
 import { type DrillScene, trafficReport, untested } from './traffic-report.ts';
 import { type LiveSession, roundMs, WatchedSession } from './watched-session.ts';
@@ -7,7 +9,7 @@ import { type LiveSession, roundMs, WatchedSession } from './watched-session.ts'
 /** `over`: the move has failed, or the target has lost the traffic again. */
 export type MoveState = 'pending' | 'moved' | 'over';
 
-/** Follows the live sessions through one drill. No method rejects. */
+/** Follows the live sessions through one move. No method rejects. */
 export interface TrafficWatch {
   /** Call it as the move begins. Resolves when the traffic may return; with true if it must. */
   follow(state: () => MoveState): Promise<boolean>;
@@ -15,11 +17,27 @@ export interface TrafficWatch {
   close(): Promise<void>;
 }
 
+export interface WatchedMove {
+  readonly plan: MovePlan;
+  /** It is known for certain only after the move. */
+  readonly target: string;
+}
+
+/** One firewall's counters at one time. */
+export interface Reading {
+  /** In the order of the sessions. */
+  readonly counts: readonly SessionCounts[];
+  /** It still waits for an interface or a route that comes with the role. */
+  readonly isArriving: boolean;
+}
+
 type Firewall = 'origin' | 'target';
 
 export interface SessionWatchDependencies {
-  /** In the order of the sessions. Rejects with the reason why that firewall does not count. */
-  readonly read: (firewall: Firewall) => Promise<readonly SessionCounts[]>;
+  /** Rejects with the reason why that firewall does not count. */
+  readonly read: (firewall: Firewall) => Promise<Reading>;
+  /** Whether the host answers the origin. */
+  readonly isAlive: (host: Endpoint) => Promise<boolean>;
   readonly isHookRunning: () => boolean;
   /** What the path checks have found on the target. */
   readonly pathFailure: () => string | undefined;
@@ -34,6 +52,7 @@ const resumeRounds = 10_000 / roundMs;
 const hookRoundsMax = 120_000 / roundMs;
 /** Without the target's counters, only traffic that stays on the origin can be found. */
 const blindRounds = 2_500 / roundMs;
+const probedHostsMax = 8;
 
 /** Reads the counters of both firewalls round by round, until they allow a judgement. */
 export class SessionWatch implements TrafficWatch {
@@ -42,6 +61,10 @@ export class SessionWatch implements TrafficWatch {
   readonly #sessions: readonly WatchedSession[];
   /** Why a firewall does not count. It is not asked again. */
   readonly #failures = new Map<Firewall, string>();
+  /** Each host is probed once. */
+  readonly #probedHosts = new Set<string>();
+  readonly #aliveHosts = new Set<string>();
+  #isArriving = false;
   #round = 0;
   #judgement: Judgement | null = null;
   #hasLeftEarly = false;
@@ -63,6 +86,9 @@ export class SessionWatch implements TrafficWatch {
 
   async follow(state: () => MoveState): Promise<boolean> {
     while (state() === 'pending') await this.#nextRound('origin', 'target');
+    // A move that has failed leaves nothing to judge.
+    this.#hasLeftEarly = state() === 'over';
+    if (this.#hasLeftEarly) return false;
     const movedRound = this.#round;
     const failuresBefore = this.#failures.has('target') ? 1 : 0;
     for (const session of this.#sessions) session.noteMove(movedRound);
@@ -72,12 +98,15 @@ export class SessionWatch implements TrafficWatch {
       // Counters that have stopped would look like sessions that have.
       if (this.#hasLeftEarly || this.#failures.size > failuresBefore) return false;
       const round = this.#round;
-      const isSettling = this.#dependencies.isHookRunning() && round - movedRound < hookRoundsMax;
-      if (isSettling) settledRound = round;
-      const judgement = new Judgement(this.#sessions, this.#scene.mover, settledRound, round);
-      this.#judgement = judgement;
-      if (this.#isInDoubt || judgement.hasFailed) return true;
+      const isSettling = this.#isSettling(round - movedRound);
+      if (isSettling) {
+        settledRound = round;
+        for (const session of this.#sessions) session.noteSettling(round);
+      }
+      const judgement = await this.#judge(settledRound);
+      if (judgement.hasFailed || (this.#isInDoubt && judgement.isSuspect)) return true;
       if (judgement.isComplete && !isSettling) return false;
+      if (this.#isArriving && this.#isQuiet(round - movedRound)) return false;
       const isBlindWatchOver = failuresBefore > 0 && round - settledRound >= blindRounds;
       if (isBlindWatchOver && !judgement.isWaitingForStrays) return false;
     }
@@ -107,6 +136,33 @@ export class SessionWatch implements TrafficWatch {
     return this.#failures.size === 0 && judgement?.hasSilence === true && !judgement.hasFailed;
   }
 
+  #isSettling(rounds: number): boolean {
+    return this.#isArriving || (this.#dependencies.isHookRunning() && rounds < hookRoundsMax);
+  }
+
+  /** Whatever the target may still lack, no session waits for it. */
+  #isQuiet(rounds: number): boolean {
+    if (this.#sessions.every((it) => it.hasContinued)) return true;
+    return rounds * roundMs >= sparseMs && !this.#sessions.some((it) => it.isWaiting);
+  }
+
+  /** Before the target is blamed, the origin checks that the hosts of stopped sessions still work. */
+  async #judge(settledRound: number): Promise<Judgement> {
+    const { mover } = this.#scene;
+    const inputs = { mover, settledRound, round: this.#round, aliveHosts: this.#aliveHosts };
+    const first = new Judgement(this.#sessions, inputs);
+    const probes: Promise<unknown>[] = [];
+    for (const host of first.doubtedHosts) {
+      if (this.#probedHosts.has(host.address) || this.#probedHosts.size >= probedHostsMax) continue;
+      this.#probedHosts.add(host.address);
+      const note = (isAlive: boolean): unknown => isAlive && this.#aliveHosts.add(host.address);
+      probes.push(this.#dependencies.isAlive(host).then(note));
+    }
+    await Promise.all(probes);
+    this.#judgement = probes.length === 0 ? first : new Judgement(this.#sessions, inputs);
+    return this.#judgement;
+  }
+
   async #nextRound(...firewalls: readonly Firewall[]): Promise<void> {
     await this.#dependencies.sleep(roundMs);
     this.#round += 1;
@@ -116,7 +172,8 @@ export class SessionWatch implements TrafficWatch {
   async #read(firewall: Firewall): Promise<void> {
     if (this.#failures.has(firewall)) return;
     try {
-      const counts = await this.#dependencies.read(firewall);
+      const { counts, isArriving } = await this.#dependencies.read(firewall);
+      if (firewall === 'target') this.#isArriving = isArriving;
       for (const [at, session] of this.#sessions.entries())
         session[firewall].note(this.#round, counts[at]!);
     } catch (error) {

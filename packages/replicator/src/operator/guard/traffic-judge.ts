@@ -1,23 +1,29 @@
-import { randomUUID } from 'node:crypto';
 import type { FlowFields } from '@raftwall/flow-table';
 import { pause } from '../../tasks.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import { CounterService } from './counter-service.ts';
 import type { Mover } from './judgement.ts';
-import type { DrillKernel } from './port.ts';
-import { chooseSessions, type SampledSession } from './session-sample.ts';
-import { countingFailure, SessionWatch, type TrafficWatch } from './session-watch.ts';
+import type { CountingKernel } from './port.ts';
+import { sumOf } from './session-history.ts';
+import { chooseSample, type Sample } from './session-sample.ts';
+import {
+  countingFailure,
+  type Reading,
+  SessionWatch,
+  type TrafficWatch,
+  type WatchedMove,
+} from './session-watch.ts';
 import { untested } from './traffic-report.ts';
 
 export interface TrafficJudgeDependencies {
-  readonly kernel: DrillKernel;
+  readonly kernel: CountingKernel;
   readonly member: AdministeredNode;
   readonly mover: () => Mover;
 }
 
 const sampleMs = 2_200;
 
-/** Chooses the sessions by which a drill is judged, and has both firewalls count their packets. */
+/** Chooses the traffic by which a move is judged, and has the firewalls count its packets. */
 export class TrafficJudge {
   readonly #dependencies: TrafficJudgeDependencies;
   readonly #counters: CounterService;
@@ -29,23 +35,26 @@ export class TrafficJudge {
       ...member.dependencies,
       calls: member.parts.calls,
       kernel,
+      isArriving: () => member.parts.firewall?.groups?.some((it) => it.reach?.isArriving) === true,
     });
   }
 
-  async watch(target: string, group: string): Promise<TrafficWatch> {
-    const drill = randomUUID();
-    const { node } = this.#dependencies.member.options;
-    let reason = `There was no traffic to judge by: ${node} forwarded no replicated session in both directions. Keep one busy, and repeat the drill.`;
+  /** Never rejects. */
+  async watch(move: WatchedMove): Promise<TrafficWatch> {
+    const { options, parts } = this.#dependencies.member;
+    const { id } = move.plan;
+    let reason = `There was no traffic to judge by: ${options.node} forwarded no replicated session in both directions, and no new connections.`;
     try {
-      const sessions = await this.#sample(drill, group);
-      if (sessions.length > 0) return await this.#watch(drill, target, sessions);
+      const sample = parts.firewall?.meter?.isIdle ? null : await this.#sample(move);
+      if (sample !== null && sample.sessions.length + sample.services.length > 0)
+        return await this.#watch(move, sample);
     } catch (error) {
-      reason = countingFailure(node, error);
+      reason = countingFailure(options.node, error);
     }
     return {
       follow: async () => false,
       conclude: async () => untested(reason),
-      close: () => this.#counters.end(drill),
+      close: () => this.#counters.end(id),
     };
   }
 
@@ -53,44 +62,62 @@ export class TrafficJudge {
     return this.#counters.end();
   }
 
-  async #sample(drill: string, group: string): Promise<SampledSession[]> {
+  async #sample({ plan }: WatchedMove): Promise<Sample> {
     const { dependencies, selectors } = this.#dependencies.member;
-    await this.#counters.use(drill, ({ counter }) => counter.sample());
+    await this.#counters.use(plan.id, ({ counter }) => counter.sample());
     await pause(dependencies.clock, sampleMs);
-    const counts = await this.#counters.use(drill, ({ counter }) => counter.read());
-    const shouldSurvive = (flow: FlowFields): boolean =>
-      dependencies.table.find(flow) >= 0 && selectors.isIn(group, flow);
-    return await chooseSessions(counts, this.#dependencies.kernel.scan, shouldSurvive);
+    const counts = await this.#counters.use(plan.id, ({ counter }) => counter.read());
+    return await chooseSample(counts, {
+      scan: this.#dependencies.kernel.scan,
+      moves: (flow: FlowFields) => plan.groups.some((it) => selectors.isIn(it, flow)),
+      isReplicated: (flow: FlowFields) => dependencies.table.find(flow) >= 0,
+    });
   }
 
-  async #watch(
-    drill: string,
-    target: string,
-    sessions: readonly SampledSession[],
-  ): Promise<TrafficWatch> {
-    const { member, mover } = this.#dependencies;
-    const counters = this.#counters;
-    const keys = sessions.map(({ key }) => key);
-    await counters.watch(drill, sessions);
-    const started = counters.ask(target, drill, { verb: 'watch', keys });
-    await started.catch(() => 'is thrown by the first reading');
-    const scene = { origin: member.options.node, target, mover: mover() };
-    const watch = new SessionWatch(scene, sessions, {
-      read: (firewall) =>
-        firewall === 'origin'
-          ? counters.read(drill)
-          : started.then(() => counters.ask(target, drill, { verb: 'read' })),
+  async #watch(move: WatchedMove, { sessions, services }: Sample): Promise<TrafficWatch> {
+    const { member, kernel } = this.#dependencies;
+    const { id, targets } = move.plan;
+    const [counters, mover] = [this.#counters, this.#dependencies.mover()];
+    const request = {
+      verb: 'watch',
+      keys: sessions.map(({ key }) => key),
+      services: services.map(({ service }) => service),
+    } as const;
+    await counters.watch(id, sessions, request.services);
+    const started = new Map(targets.map((it) => [it, counters.ask(it, id, request)]));
+    const starts = await Promise.allSettled(started.values());
+    // Release 0.5.0 counts no new connections.
+    const isOlder = starts.some((it) => it.status === 'fulfilled' && !it.value.hasServices);
+    const readTargets = async (): Promise<Reading> => {
+      // Free paths may lead through any of them.
+      const counting = mover === 'free' ? targets : [move.target];
+      const answers = await Promise.all(
+        counting.map((it) => started.get(it)!.then(() => counters.ask(it, id, { verb: 'read' }))),
+      );
+      return {
+        counts: answers[0]!.counts!.map((_, at) => sumOf(answers.map((it) => it.counts![at]!))),
+        isArriving: answers.some((it) => it.isArriving),
+      };
+    };
+    const scene = {
+      origin: member.options.node,
+      get target() {
+        return move.target;
+      },
+      mover,
+    };
+    const watch = new SessionWatch(scene, isOlder ? sessions : [...sessions, ...services], {
+      read: (firewall) => (firewall === 'origin' ? counters.read(id) : readTargets()),
       isHookRunning: () => member.parts.firewall?.hook?.isMoving ?? false,
       pathFailure: () =>
         member.parts.firewall?.groups
-          ?.flatMap(({ reach }) => reach?.statusOf(target)?.findings ?? [])
+          ?.flatMap(({ reach }) => reach?.statusOf(move.target)?.findings ?? [])
           .find(({ state }) => state === 'fails')?.message,
+      isAlive: (host) => kernel.isAlive(host),
       sleep: (ms) => pause(member.dependencies.clock, ms),
       close: async () => {
-        await Promise.allSettled([
-          counters.end(drill),
-          counters.ask(target, drill, { verb: 'end' }),
-        ]);
+        const ends = targets.map((it) => counters.ask(it, id, { verb: 'end' }));
+        await Promise.allSettled([counters.end(id), ...ends]);
       },
     });
     await watch.takeBaseline();

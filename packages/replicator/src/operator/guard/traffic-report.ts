@@ -52,15 +52,15 @@ function stateText(state: InterfaceFinding['state'], names: string, scene: Drill
     case 'continued':
       return `Live sessions went on through ${target} in both directions, on each interface that had some.`;
     case 'quiet':
-      return `There was no traffic to judge by on ${names}: the sessions paused or closed during the drill.`;
+      return `There was no traffic to judge by on ${names}: the sessions paused or closed during the move.`;
     case 'stayed':
       return `There was no traffic to judge by on ${names}: the neighbors kept sending it to ${origin}.`;
     case 'dropped':
       return `${target} received the packets of live sessions on ${names}, but did not forward them. Check its routes, its rules and rp_filter.`;
     case 'unanswered':
-      return `${target} forwarded live sessions to ${names}, but received no answers. Check its switch port, its VLAN and its routes.`;
+      return `${target} forwarded live sessions to ${names}, but received no answers. Check its switch port, its VLAN and its routes, and that the neighbors accept gratuitous ARP.`;
     case 'stalled':
-      return `The sessions on ${names} stalled on ${target}, and resumed on ${origin}. Check the switch port, the VLAN and the routes of ${target}.`;
+      return `The sessions on ${names} stalled on ${target}, and resumed on ${origin}. Check the switch port, the VLAN and the routes of ${target}, and that the neighbors accept gratuitous ARP.`;
     case 'stray':
       return `A neighbor on ${names} kept sending to ${origin}, so a crash of ${origin} would break its sessions. ${strayAdvice(scene)}`;
   }

@@ -1,11 +1,16 @@
+import type { Endpoint } from './port.ts';
 import { opposite, SessionHistory, type Side, sides } from './session-history.ts';
 
-/** A session that the origin, which has the traffic before the drill, has just forwarded in both directions. */
+/** A session that the origin, which has the traffic before the move, has just forwarded in both directions. */
 export interface LiveSession {
   readonly family: 'ipv4' | 'ipv6';
   readonly isTcp: boolean;
   /** The origin's interface to each side. */
   readonly interfaces: readonly [string, string];
+  /** The client and the server, by their real addresses. */
+  readonly hosts: readonly [Endpoint, Endpoint];
+  /** It stands for all new connections to one server. The client is one of many. */
+  readonly isService?: true;
 }
 
 /** The least time between two rounds. Waits are counted in rounds, so that a stall of the machines does not use them up. */
@@ -25,6 +30,8 @@ export class WatchedSession {
   /** It had steady traffic until the move, so its silence means something. */
   #isBusy = false;
   #movedRound = 0;
+  /** Up to this round, the target was not complete. */
+  #settledRound = 0;
 
   constructor(live: LiveSession) {
     this.live = live;
@@ -37,6 +44,24 @@ export class WatchedSession {
       ({ rounds, last }) => rounds.length >= repeatsMin && round - last < pauseRounds,
     );
     this.#movedRound = round;
+    this.#settledRound = round;
+  }
+
+  /** A hook, a lease or a routing daemon is still at work. TCP pauses for a long time after that, so silence means nothing any more. */
+  noteSettling(round: number): void {
+    this.#settledRound = round;
+    this.#isBusy &&= round - this.#movedRound < pauseRounds;
+  }
+
+  /** An endpoint sends to the target, and the session has not gone on yet. */
+  get isWaiting(): boolean {
+    return !this.hasContinued && sides.some((side) => this.target.arrived[side].last > 0);
+  }
+
+  /** Whether a firewall has lately received a packet of this side. */
+  isSending(side: Side, round: number): boolean {
+    const last = Math.max(this.origin.arrived[side].last, this.target.arrived[side].last);
+    return last > Math.max(this.#movedRound + 1, round - pauseRounds);
   }
 
   /** It went on through the target. Packets that were under way during the move do not prove that. */
@@ -46,16 +71,21 @@ export class WatchedSession {
 
   /** The last round in which this side still sent through the origin; 0 if it has changed to the target. */
   lastStray(side: Side): number {
+    // Clients that use the origin's own address as their gateway are not meant to move.
+    if (this.live.isService) return 0;
     const { last } = this.origin.forwarded[side];
     if (last <= Math.max(this.#movedRound + 1, this.target.arrived[side].last)) return 0;
     // A host that the target cannot reach also retransmits to the origin.
     return this.live.isTcp && this.#isBusy ? Math.min(last, this.#lastProgress) : last;
   }
 
-  /** The target receives the packets of this side, and forwards none. */
+  /** The target keeps receiving packets of this side, and forwards none. */
   isDropped(side: Side, round: number): boolean {
-    const first = this.target.arrived[side].rounds[0] ?? round;
-    return this.target.forwarded[side].last === 0 && round - first >= answerRounds;
+    const [first, second] = this.target.arrived[side].rounds.filter(
+      (it) => it > this.#settledRound,
+    );
+    const isRepeated = second !== undefined && round - first! >= answerRounds;
+    return isRepeated && this.target.forwarded[side].last === 0;
   }
 
   /** The target forwards packets to this side, and has received none from it. */
@@ -63,12 +93,14 @@ export class WatchedSession {
     return this.target.arrived[side].last === 0 && this.target.forwarded[opposite(side)].last > 0;
   }
 
-  /** The other side keeps sending, and no firewall gets the answer that is due. */
-  isUnanswered(side: Side, round: number): boolean {
-    if (!this.isOneWay(side) || !(this.live.isTcp || this.#isBusy)) return false;
-    const answered = Math.max(this.lastStray(side), this.#lastProgress);
-    const repeats = this.target.forwarded[opposite(side)].rounds.filter((it) => it > answered);
-    return repeats.length >= repeatsMin && round - repeats[repeatsMin - 1]! >= answerRounds;
+  /** In how many rounds the other side has sent again, and no firewall got the answer that is due. 0 if that may be chance. */
+  unansweredRounds(side: Side, round: number): number {
+    if (this.#isClosed || !this.isOneWay(side) || !(this.live.isTcp || this.#isBusy)) return 0;
+    const answered = Math.max(this.lastStray(side), this.#lastProgress, this.#settledRound);
+    const overdue = this.target.forwarded[opposite(side)].rounds.filter(
+      (it) => it > answered && round - it >= answerRounds,
+    );
+    return overdue.length >= repeatsMin ? overdue.length : 0;
   }
 
   /** It has stopped since the move. That may also be its own end or pause. */
@@ -77,11 +109,19 @@ export class WatchedSession {
       Math.max(this.origin.forwarded[side].last, this.target.forwarded[side].last),
     );
     const last = this.live.isTcp ? this.#lastProgress : Math.min(...lastPackets);
-    return this.#isBusy && !this.hasContinued && round - last >= pauseRounds;
+    // A client may stop opening connections at any time, and a download may have finished just before the move.
+    const hasStoppedAtMove = !this.live.isService && last >= this.#movedRound - answerRounds;
+    if (!hasStoppedAtMove && !this.isSending(0, round)) return false;
+    return this.#isBusy && !this.#isClosed && !this.hasContinued && round - last >= pauseRounds;
   }
 
   hasResumedAfter(round: number): boolean {
     return this.#lastExchange(this.origin) > round;
+  }
+
+  /** A service has resets all the time, so only one through the target is news. */
+  get #isClosed(): boolean {
+    return this.target.isClosed || (this.origin.isClosed && !this.live.isService);
   }
 
   get #lastProgress(): number {

@@ -57,8 +57,9 @@ export interface KernelSide
   readonly packets: TrafficReport | null;
 }
 
-interface AdministeredGroup extends Pick<MovingGroup, 'name' | 'activity'> {
-  readonly reach?: Pick<Reach, 'statusOf' | 'masterFault'> | null;
+export interface AdministeredGroup
+  extends Pick<MovingGroup, 'name' | 'activity' | 'state' | 'dispatch'> {
+  readonly reach?: Pick<Reach, 'statusOf' | 'masterFault' | 'isArriving'> | null;
 }
 
 /** A member that people may ask and command: a firewall, or a witness. */
@@ -83,6 +84,7 @@ export interface AdministeredNode extends TableNode {
     readonly departure: { readonly isDrained: boolean };
     readonly firewall?: {
       readonly proof: ProofParts;
+      readonly meter?: { readonly isIdle: boolean };
       readonly hook?: { readonly isMoving: boolean } | null;
       readonly groups?: readonly AdministeredGroup[];
       readonly context?: { readonly steering: () => Steering | null };
@@ -103,7 +105,7 @@ export interface AdministeredNode extends TableNode {
   /** Commits the newest flows of this kernel, so that a reader finds them in the table. */
   settle(): Promise<void>;
   reconcileNow(reason: string): Promise<void>;
-  /** Carries nothing any more until `undrain`; resolves when another node does. Rejects with a `RefusalError`. */
-  drain(): Promise<void>;
+  /** Carries nothing any more until `undrain`; resolves when another node does. Rejects with a `RefusalError`. @param successors default: all */
+  drain(successors?: readonly string[]): Promise<void>;
   undrain(): void;
 }

@@ -33,6 +33,8 @@ export interface Comparison {
   onStatus(status: NodeStatus, digestOf: (member: string) => string | undefined): void;
   /** Resolves when `problems` reflects what the members offer now. */
   compareNow(): Promise<void>;
+  /** Whether `problems` has the differences of that firewall's present rules. */
+  hasCompared(member: string): boolean;
 }
 
 /** What the health depends on outside the replicator. */

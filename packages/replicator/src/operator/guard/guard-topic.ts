@@ -1,0 +1,44 @@
+import { formats, topic } from '../../calls/topic.ts';
+import type { DrillTraffic } from '../../views/admin-port.ts';
+
+export type MoveKind = 'transfer' | 'drain' | 'failback' | 'drill';
+
+/** A move that is a choice. Its *origin* is the firewall that carries the traffic before it. */
+export interface MovePlan {
+  readonly id: string;
+  readonly kind: MoveKind;
+  readonly groups: readonly string[];
+  /** The firewalls that may get the traffic. Only a drain has several. */
+  readonly targets: readonly string[];
+}
+
+export interface MoveOutcome {
+  /** The firewall that got the traffic. */
+  readonly target: string;
+  /** Absent if the traffic did not move. */
+  readonly traffic?: DrillTraffic;
+  readonly hasReturned: boolean;
+  /** Why the traffic is not back although it should be. */
+  readonly returnError?: string;
+}
+
+/** To the origin. It answers when the move may begin. Release 0.5.0 knows none of these topics, so its moves are not judged. */
+export const beginMove = topic<MovePlan, 'begun' | 'busy'>(
+  'move-begin',
+  formats.json(),
+  formats.json(),
+);
+
+/** To the origin. It answers when it has judged the move. */
+export const endMove = topic<{ readonly id: string; readonly isCancelled: boolean }, MoveOutcome>(
+  'move-end',
+  formats.json(),
+  formats.json(),
+);
+
+/** To the target: why the move has failed there, or null if an operator wants to try again. The answer is whether that has changed anything. */
+export const moveFailure = topic<string | null, boolean>(
+  'move-failure',
+  formats.json(),
+  formats.json(),
+);

@@ -1,0 +1,131 @@
+import { RefusalError } from '../../errors.ts';
+import type { DrillTraffic } from '../../views/admin-port.ts';
+import type { Switchover } from '../changes/switchover.ts';
+import type { AdministeredNode } from '../member/administered-node.ts';
+import { beginMove, endMove, type MoveOutcome, type MovePlan, moveFailure } from './guard-topic.ts';
+import { MoveProgress } from './move-progress.ts';
+import type { TrafficWatch, WatchedMove } from './session-watch.ts';
+
+export interface MoveGuardDependencies {
+  readonly switchover: Pick<Switchover, 'runWhenReady'>;
+  /** Absent where no kernel counts packets. */
+  readonly watchTraffic?: ((move: WatchedMove) => Promise<TrafficWatch>) | undefined;
+}
+
+/** A drill brings the traffic back in its own way, and mostly also if it works. */
+export interface OwnReturn {
+  readonly isAlways: boolean;
+  /** Called when the stay on the target is over. @param mustReturn sessions suffer there */
+  onJudged(mustReturn: boolean): Promise<void>;
+  run(): Promise<void>;
+}
+
+export interface GuardedMove {
+  /** Never rejects. */
+  readonly outcome: Promise<MoveOutcome>;
+  /** The move has failed, or has not begun. */
+  cancel(): void;
+}
+
+/** On the firewall that carries the traffic: judges each planned move by real traffic, and undoes a bad one (ADR 6). */
+export class MoveGuard {
+  readonly #node: AdministeredNode;
+  readonly #dependencies: MoveGuardDependencies;
+  #isBusy = false;
+  #last: (GuardedMove & { readonly id: string }) | null = null;
+
+  constructor(node: AdministeredNode, dependencies: MoveGuardDependencies) {
+    this.#node = node;
+    this.#dependencies = dependencies;
+    node.parts.calls.serve(beginMove, async (plan) => {
+      if (this.#isBusy) return 'busy';
+      await this.begin(plan);
+      return 'begun';
+    });
+    node.parts.calls.serve(endMove, ({ id, isCancelled }) => {
+      if (this.#last?.id !== id) return undefined;
+      if (isCancelled) this.#last.cancel();
+      return this.#last.outcome;
+    });
+  }
+
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
+  /**
+   * Resolves when the traffic before the move is known, and the move may begin.
+   *
+   * @throws {RefusalError} If another move is being judged.
+   */
+  async begin(plan: MovePlan, ownReturn?: OwnReturn): Promise<GuardedMove> {
+    if (this.#isBusy) throw busyError();
+    this.#isBusy = true;
+    const progress = new MoveProgress(this.#node, plan);
+    const watch = await this.#dependencies.watchTraffic?.(progress);
+    progress.start();
+    const finish = async (): Promise<MoveOutcome> => {
+      try {
+        return await this.#follow(progress, watch, ownReturn);
+      } finally {
+        await watch?.close();
+        this.#isBusy = false;
+      }
+    };
+    const outcome = finish();
+    this.#last = { id: plan.id, outcome, cancel: () => progress.cancel() };
+    return this.#last;
+  }
+
+  async #follow(
+    progress: MoveProgress,
+    watch: TrafficWatch | undefined,
+    ownReturn: OwnReturn | undefined,
+  ): Promise<MoveOutcome> {
+    const mustReturn = (await watch?.follow(() => progress.state)) ?? false;
+    await progress.untilDecided();
+    await ownReturn?.onJudged(mustReturn);
+    const { target } = progress;
+    if (!progress.hasMoved) return { target, hasReturned: false };
+    const returns = mustReturn || ownReturn?.isAlways === true;
+    const moveBack = (): Promise<void> => ownReturn?.run() ?? this.#moveBack(progress.plan);
+    const returnError = returns ? await errorOf(moveBack()) : undefined;
+    const hasReturned = returns && returnError === undefined;
+    const traffic = await watch?.conclude(hasReturned);
+    if (traffic !== undefined) await this.#record(progress, traffic, hasReturned && mustReturn);
+    return {
+      target,
+      hasReturned,
+      ...(traffic && { traffic }),
+      ...(returnError && { returnError }),
+    };
+  }
+
+  async #moveBack({ kind, groups }: MovePlan): Promise<void> {
+    if (kind === 'drain') this.#node.undrain();
+    for (const group of groups)
+      await this.#dependencies.switchover.runWhenReady(this.#node.options.node, group);
+  }
+
+  async #record(
+    { plan, target }: MoveProgress,
+    { result, message }: DrillTraffic,
+    isUndone: boolean,
+  ): Promise<void> {
+    const { events, parts } = this.#node;
+    const move = plan.kind;
+    events.noteAction({ kind: 'move', atMs: Date.now(), move, target, result, message, isUndone });
+    if (result === 'failed') await parts.calls.ask(target, moveFailure, message);
+  }
+}
+
+export function busyError(): RefusalError {
+  return new RefusalError('busy', 'another move is under way; try again in a few seconds');
+}
+
+function errorOf(work: Promise<void>): Promise<string | undefined> {
+  return work.then(
+    () => undefined,
+    (error: Error) => error.message,
+  );
+}

@@ -1,0 +1,252 @@
+import { randomUUID } from 'node:crypto';
+import { RefusalError } from '../../errors.ts';
+import { plainText } from '../../health/report.ts';
+import type { MoveBars } from '../../moves/move-bars.ts';
+import { activeOf } from '../../role/state.ts';
+import { until } from '../../tasks.ts';
+import type { NodeStatus } from '../../views/status.ts';
+import type { Switchover } from '../changes/switchover.ts';
+import type { AdministeredNode } from '../member/administered-node.ts';
+import { throughLog } from '../member/quorum.ts';
+import type { Comparison } from '../status/status-board.ts';
+import {
+  beginMove,
+  endMove,
+  type MoveKind,
+  type MoveOutcome,
+  type MovePlan,
+  moveFailure,
+} from './guard-topic.ts';
+import { busyError } from './move-guard.ts';
+import { differenceOf } from './worse-target.ts';
+
+/** What the daemon lends to the guard of moves. */
+export interface GuardSources {
+  readonly bars: MoveBars;
+  readonly comparison: Comparison;
+}
+
+export interface PlannedMovesDependencies {
+  readonly switchover: Switchover;
+  readonly status: () => NodeStatus;
+  /** Without them, moves are neither checked nor judged. */
+  readonly sources: GuardSources | undefined;
+}
+
+/** A move that its origin is judging. */
+interface Begun {
+  readonly origin: string;
+  readonly id: string;
+}
+
+/** The origin and the target each read their whole conntrack table before a move. */
+export const beginMs = 70_000;
+/** The longest judgement waits for two calls of a hook, and then for the move back. */
+const endMs = 200_000;
+/** A new difference of the rules counts after 6 s. */
+const comparisonMs = 7_000;
+/** A firewall that is in sync becomes ready within this time. */
+const readyMs = 5_000;
+
+/** `transfer` and `drain`: each checks its target first, and has the firewall that carries the traffic judge the move. */
+export class PlannedMoves {
+  readonly #node: AdministeredNode;
+  readonly #dependencies: PlannedMovesDependencies;
+  #undrains = 0;
+
+  constructor(node: AdministeredNode, dependencies: PlannedMovesDependencies) {
+    this.#node = node;
+    this.#dependencies = dependencies;
+    node.parts.calls.serve(moveFailure, (message) => {
+      const bars = dependencies.sources?.bars;
+      const before = bars?.failure;
+      if (message === null) bars?.forgive();
+      else bars?.noteFailure(plainText(message));
+      return bars?.failure !== before;
+    });
+  }
+
+  /** @throws {RefusalError} If the target is worse or not ready, or if the traffic has returned. */
+  async transfer(
+    target: string,
+    group: string | null,
+    { isForced, catchUpMsMax }: { readonly isForced: boolean; readonly catchUpMsMax: number },
+  ): Promise<void> {
+    const { switchover, status, sources } = this.#dependencies;
+    const names = this.#groupNames.filter((it) => (group ?? it) === it);
+    const move = (before?: () => Promise<void>): Promise<void> =>
+      throughLog(switchover.run(target, group, catchUpMsMax, before));
+    switchover.requireLasting(target, group, status());
+    if (sources === undefined) return await move();
+    if (!isForced) await this.requireNoWorse(target, names);
+    await this.forgive(target);
+    if (isForced) return await move();
+    const begun: Begun[] = [];
+    const begin = async (): Promise<void> => {
+      for (const [origin, groups] of this.#origins(names, target))
+        begun.push(...(await this.#begin(origin, 'transfer', groups, [target])));
+      // The rules may have changed meanwhile.
+      await this.requireNoWorse(target, names);
+    };
+    const hasReturned = await this.#judged(begun, () => move(begin));
+    if (hasReturned) await throughLog(switchover.runWhenReady(target, group));
+  }
+
+  /** @throws {RefusalError} If every other firewall is worse or not ready, or if the traffic has returned. */
+  async drain(isForced: boolean): Promise<void> {
+    const { node } = this.#node.options;
+    const { sources, status } = this.#dependencies;
+    const groups = this.#groupNames.filter((it) => this.#activeOf(it) === node);
+    if (sources === undefined || groups.length === 0) return await this.#node.drain();
+    const others = status().members.filter((it) => it.id !== node && it.reachable && !it.witness);
+    if (isForced) {
+      if (!others.some(({ ready }) => ready)) for (const { id } of others) await this.forgive(id);
+      return await this.#node.drain();
+    }
+    const undrains = this.#undrains;
+    const candidates = await this.#successors(others.map(({ id }) => id));
+    const begun = await this.#begin(node, 'drain', groups, candidates);
+    const move = async (): Promise<void> => {
+      const targets = await this.#successors(candidates);
+      if (undrains !== this.#undrains)
+        throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
+      await this.#node.drain(targets);
+    };
+    const hasReturned = await this.#judged(begun, move);
+    if (hasReturned) await move();
+  }
+
+  undrain(): void {
+    this.#undrains += 1;
+    this.#node.undrain();
+  }
+
+  /** @throws {RefusalError} If the target differs from a firewall that carries one of the groups. */
+  async requireNoWorse(target: string, groups: readonly string[]): Promise<void> {
+    await this.#dependencies.sources?.comparison.compareNow();
+    for (const origin of this.#origins(groups, target).keys()) {
+      const difference = await this.differenceOf(origin, target, comparisonMs);
+      if (difference !== null) throw worseError(target, difference);
+    }
+  }
+
+  /** @param timeoutMs how long to wait for a comparison that is under way */
+  async differenceOf(origin: string, target: string, timeoutMs: number): Promise<string | null> {
+    const { sources, status } = this.#dependencies;
+    const isCompared = status().members.some(
+      (it) => it.id === target && it.reachable && !it.witness,
+    );
+    if (sources === undefined || !isCompared) return null;
+    const { clock } = this.#node.dependencies;
+    const isDone = (): boolean =>
+      [origin, target].every((it) => sources.comparison.hasCompared(it));
+    await until(clock, isDone, { timeoutMs, lookMs: 50 });
+    return differenceOf(sources.comparison.problems, origin, target);
+  }
+
+  /** An operator sends the traffic to that firewall, so a move that has failed there no longer counts. */
+  async forgive(target: string): Promise<void> {
+    const { sources, status } = this.#dependencies;
+    if (sources === undefined) return;
+    if ((await this.#node.parts.calls.ask(target, moveFailure, null)) !== true) return;
+    const isReady = (): boolean => status().members.some(({ id, ready }) => id === target && ready);
+    await until(this.#node.dependencies.clock, isReady, { timeoutMs: readyMs, lookMs: 100 });
+  }
+
+  get #groupNames(): string[] {
+    return this.#node.options.groups.map(({ name }) => name);
+  }
+
+  #activeOf(group: string): string | null {
+    return activeOf(this.#node.dependencies.state.group(group));
+  }
+
+  /** By firewall: the groups that it would hand to the target. */
+  #origins(groups: readonly string[], target: string): Map<string, string[]> {
+    const origins = new Map<string, string[]>();
+    for (const group of groups) {
+      const origin = this.#activeOf(group) ?? target;
+      if (origin !== target) origins.set(origin, [...(origins.get(origin) ?? []), group]);
+    }
+    return origins;
+  }
+
+  /** Those of the firewalls to which this one may drain, the ready ones first. */
+  async #successors(others: readonly string[]): Promise<string[]> {
+    const { node } = this.#node.options;
+    const { state } = this.#node.dependencies;
+    const isReady = (id: string): boolean => state.member(id)?.ready === true;
+    const successors: string[] = [];
+    let refusal: RefusalError | null = null;
+    await this.#dependencies.sources?.comparison.compareNow();
+    for (const id of others) {
+      const failure = this.#dependencies.switchover.failedMoveOf(id);
+      const difference = failure ?? (await this.differenceOf(node, id, comparisonMs));
+      if (difference === null) successors.push(id);
+      else refusal ??= worseError(id, difference);
+    }
+    if (refusal !== null && !successors.some(isReady)) throw refusal;
+    return successors.sort((a, b) => Number(isReady(b)) - Number(isReady(a)));
+  }
+
+  /** @returns nothing if the origin cannot judge the move */
+  async #begin(
+    origin: string,
+    kind: MoveKind,
+    groups: readonly string[],
+    targets: readonly string[],
+  ): Promise<Begun[]> {
+    if (targets.length === 0) return [];
+    const plan: MovePlan = { id: randomUUID(), kind, groups, targets };
+    const options = { timeoutMs: beginMs, isAwaited: () => isReachable(this.#node, origin) };
+    const answer = await this.#node.parts.calls.ask(origin, beginMove, plan, options);
+    if (answer === 'busy') throw busyError();
+    return answer === null ? [] : [{ origin, id: plan.id }];
+  }
+
+  /**
+   * @returns whether the traffic has returned for sessions that did not resume on the origin either. The target is not to blame then.
+   * @throws {RefusalError} If the move has failed.
+   */
+  async #judged(begun: readonly Begun[], move: () => Promise<void>): Promise<boolean> {
+    let moveError: unknown = null;
+    await move().catch((error) => {
+      moveError = error;
+    });
+    const outcomes = await Promise.all(
+      begun.map(async ({ origin, id }) => {
+        const request = { id, isCancelled: moveError !== null };
+        const options = { timeoutMs: endMs, isAwaited: () => isReachable(this.#node, origin) };
+        const outcome = await this.#node.parts.calls.ask(origin, endMove, request, options);
+        if (outcome?.traffic?.result === 'failed') throw failedError(origin, outcome);
+        return outcome;
+      }),
+    );
+    if (moveError !== null) throw moveError;
+    return outcomes.some((it) => it?.hasReturned);
+  }
+}
+
+export function isReachable({ parts }: AdministeredNode, member: string): boolean {
+  return parts.consensus.status().members.some(({ id, reachable }) => id === member && reachable);
+}
+
+function worseError(target: string, difference: string): RefusalError {
+  return new RefusalError(
+    'transfer-failed',
+    `nothing was moved, because sessions could fail on ${target}. ${difference} Fix that, or use --force to move the traffic anyway`,
+  );
+}
+
+function failedError(origin: string, outcome: MoveOutcome): RefusalError {
+  const { target, traffic, hasReturned, returnError } = outcome;
+  const whyNot =
+    returnError === undefined ? '' : ` It did not return to ${origin}: ${returnError}.`;
+  const start = hasReturned
+    ? `the traffic has returned to ${origin}, because it failed on ${target}`
+    : `the traffic failed on ${target}`;
+  return new RefusalError(
+    'transfer-failed',
+    `${start}. ${traffic?.message}${whyNot} Fix that, or use --force to move the traffic anyway`,
+  );
+}

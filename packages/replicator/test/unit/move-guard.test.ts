@@ -1,0 +1,114 @@
+import { describe, expect, it } from 'vitest';
+import { CommandKind } from '../../src/log/command.ts';
+import { MoveBars } from '../../src/moves/move-bars.ts';
+import { Admin } from '../../src/operator/admin.ts';
+import { FakeCluster } from '../support/fake-cluster.ts';
+
+const difference = {
+  code: 'rules-differ',
+  message: 'Only fw2 has a rule.',
+  sides: [['fw1', 'fw3'], ['fw2']],
+};
+
+/** fw1 is active. VRRP follows each handover, and a drain. The origin's judge gives that result. */
+async function guarded({ problems = [], result = 'passed', mustReturn = result === 'failed' }) {
+  const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3']).start();
+  cluster.node('fw1').setVrrp('MASTER');
+  await cluster.clock.advance(1_000);
+  const [bars, admins, actions, masters] = [{}, {}, [], []];
+  const traffic = { result, message: 'Sessions stalled.', interfaces: [] };
+  const follow = async (state) => {
+    while (state() === 'pending') await new Promise((it) => cluster.clock.setTimer(50, it));
+    return mustReturn;
+  };
+  for (const { id, replicator } of cluster.nodes) {
+    bars[id] = new MoveBars(cluster.clock);
+    replicator.events.onAction((action) => actions.push({ node: id, ...action }));
+    const options = { vrrpMode: 'follow', transferTimeoutMs: 5_000 };
+    admins[id] = new Admin(options, replicator, undefined, undefined, {
+      problems: () => [],
+      contactOf: () => null,
+      moveBars: bars[id],
+      comparison: { problems, compareNow: async () => undefined, hasCompared: () => true },
+      watchTraffic: async () => ({ follow, conclude: async () => traffic, close: async () => {} }),
+    });
+  }
+  const makeMaster = (id) => {
+    if (cluster.node(id).mastering) return;
+    for (const node of cluster.nodes) if (node.mastering) node.setVrrp('BACKUP');
+    cluster.node(id).setVrrp('MASTER');
+    masters.push(id);
+  };
+  /** @returns the error's message, or null */
+  const run = async (command) => {
+    let outcome;
+    command(admins).then(
+      () => (outcome = null),
+      (error) => (outcome = error.message),
+    );
+    for (let [seen, steps] = [0, 0]; outcome === undefined && steps < 1_000; steps += 1) {
+      await cluster.clock.advance(20);
+      const handovers = cluster.commands().filter(({ kind }) => kind === CommandKind.handover);
+      if (handovers.length > seen) makeMaster(handovers.at(-1).target);
+      seen = handovers.length;
+      const master = cluster.nodes.find((it) => it.mastering);
+      const successor = cluster.nodes.find((it) => it.trackFile > 0);
+      if (master.replicator.parts.departure.isDrained && successor) makeMaster(successor.id);
+    }
+    return outcome;
+  };
+  return { cluster, bars, actions, masters, run };
+}
+
+describe('a planned move', () => {
+  it('M2: is refused if the target has other rules, unless it is forced', async () => {
+    const { run, masters } = await guarded({ problems: [difference] });
+    expect(await run(({ fw3 }) => fw3.transfer('fw2'))).toMatch(/Only fw2 has a rule.*--force/);
+    expect(masters).toEqual([]);
+    expect(await run(({ fw3 }) => fw3.transfer('fw2', null, true))).toBeNull();
+    expect(masters).toEqual(['fw2']);
+  });
+
+  it('drains to the standby that has the same rules', async () => {
+    const { run, masters } = await guarded({ problems: [difference] });
+    expect(await run(({ fw1 }) => fw1.drain())).toBeNull();
+    expect(masters).toEqual(['fw3']);
+  });
+
+  it.each([
+    ['a transfer that a third member has asked for', ({ fw3 }) => fw3.transfer('fw2')],
+    ['a drain', ({ fw1 }) => fw1.drain()],
+  ])('is undone if the traffic fails after %s', async (_, command) => {
+    const { run, masters, bars, actions, cluster } = await guarded({ result: 'failed' });
+    expect(await run(command)).toMatch(/has returned to fw1.*Sessions stalled/);
+    expect(masters).toEqual(['fw2', 'fw1']);
+    expect(cluster.node('fw1').replicator.parts.departure.isDrained).toBe(false);
+    expect(bars.fw2.failure).toBe('Sessions stalled.');
+    expect(actions).toMatchObject([{ node: 'fw1', target: 'fw2', isUndone: true }]);
+  });
+
+  it('is made again if the stopped sessions do not resume on the origin either', async () => {
+    const { run, masters, bars } = await guarded({ result: 'untested', mustReturn: true });
+    expect(await run(({ fw1 }) => fw1.transfer('fw2'))).toBeNull();
+    expect(masters).toEqual(['fw2', 'fw1', 'fw2']);
+    expect(bars.fw2.failure).toBeNull();
+  });
+});
+
+it('a change of the rules ends a failure, but only once in ten minutes', () => {
+  let nowMs = 0;
+  const bars = new MoveBars({ nowMs: () => nowMs });
+  const failureAt = (ms) => {
+    nowMs = ms;
+    bars.check();
+    return bars.failure;
+  };
+  bars.noteChange();
+  bars.noteFailure('first');
+  expect(failureAt(3_600_000)).toBe('first');
+  bars.noteChange();
+  expect(failureAt(3_601_000)).toBeNull();
+  bars.noteFailure('second');
+  bars.noteChange();
+  expect([4_200_000, 4_202_000].map(failureAt)).toEqual(['second', null]);
+});
