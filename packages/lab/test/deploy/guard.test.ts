@@ -87,6 +87,52 @@ it('the boot guard holds earlier sessions and BGP, passes new connections untrac
   expect(await nft('list tables'), 'after a saved copy was loaded').toBe('');
 });
 
+const EXEMPT = 7_001;
+const withIptables = (tool) => `${tool} -A FORWARD -m conntrack --ctstate INVALID
+  ${tool} -t raw -A PREROUTING -p tcp -m multiport --ports ${EXEMPT},${EXEMPT + 1} -j CT --notrack`;
+
+it.for([
+  [
+    'nft',
+    `nft 'table ip site {
+      chain raw { type filter hook prerouting priority raw; tcp dport 7001-7002 notrack; tcp sport 7001-7002 notrack; }
+      chain filter { type filter hook forward priority filter; ct state invalid counter; }
+    }'`,
+  ],
+  ['iptables', withIptables('iptables')],
+])(
+  'M12 the boot guard forwards the sessions that %s exempts from conntrack, and no others',
+  { tags: ['long'] },
+  async ([, rules]) => {
+    const open = (host, echoPort, b = hosts.b) =>
+      Traffic.open({ ...hosts, b }, { sessions: 2, host, echoPort });
+    const [exempt, tracked, local, ipv6] = await Promise.all([
+      open(plan.hostB, EXEMPT),
+      open(plan.hostB, 7_000),
+      open(plan.virtualLeft, EXEMPT + 1, firewall),
+      open(plan.hostB6, 7_003),
+    ]);
+    const tracksNew = async (traffic, family) => {
+      await traffic.openIdle(100, 1);
+      await sleep(200);
+      return (await firewall.exec('conntrack', ['-L', '-f', family])) !== '';
+    };
+    await guard('boot 60', 'starting');
+    expect(await survivors(exempt, 400), 'before the rules are loaded').toBe(0);
+
+    await firewall.exec('sh', ['-ec', rules]);
+    expect(await survivors(exempt, 10_000)).toBe(2);
+    const held = await Promise.all([tracked, local, ipv6].map((it) => survivors(it, 400)));
+    expect(held).toEqual([0, 0, 0]);
+    expect(await tracksNew(ipv6, 'ipv6'), 'IPv6 has no rules yet').toBe(false);
+
+    await nft('flush ruleset');
+    await expect.poll(() => nft('list ruleset')).not.toContain('ct state');
+    await firewall.exec('conntrack', ['-F']);
+    expect(await tracksNew(tracked, 'ipv4'), 'after a flush').toBe(false);
+  },
+);
+
 it('the shutdown guard keeps NAT through a flush of the rules, until forwarding ends', async () => {
   await nft(
     `table ip nat { chain out { type nat hook postrouting priority 100; snat to ${firewallAddresses(1).right}; }; }`,
