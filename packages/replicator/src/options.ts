@@ -181,9 +181,11 @@ export const roomDefaults: RoomOptions = {
 export interface HooksOptions {
   /** Pause between two looks at whether the kernel tracks and translates. */
   readonly intervalMs: number;
+  /** A front end such as firewalld removes the rules before it loads the new ones. A MASTER waits this long for them. */
+  readonly reloadMsMax: number;
 }
 
-export const hooksDefaults: HooksOptions = { intervalMs: 1_000 };
+export const hooksDefaults: HooksOptions = { intervalMs: 1_000, reloadMsMax: 3_000 };
 
 export interface ReconcilerOptions {
   /** Pause between two background rounds, in milliseconds. */

@@ -61,6 +61,22 @@ it('firewalld is green through reloads and bans, and red without a forward or NA
     await fw2.sh('firewall-cmd --reload');
   }));
 
+it('M13 reloads of firewalld leave the VIPs on the MASTER, and a flush moves them', () =>
+  withPair(startFirewalld, async (pair) => {
+    const { fw1, fw2 } = pair;
+    await pair.becomesGreen();
+    const log = () => fw1.read('run/raftwalld.log') + fw2.read('run/raftwalld.log');
+    const moves = () => log().match(/^.*has the VIP.*/gm);
+    const before = moves();
+    await fw1.sh('for round in 1 2 3 4 5; do firewall-cmd --reload; done');
+    await pair.becomesGreen();
+    expect(moves()).toEqual(before);
+
+    await fw1.sh('nft flush ruleset');
+    await expect.poll(() => fw2.sh('ip address'), { timeout: 7_000 }).toContain(plan.virtualLeft);
+    await fw1.sh('firewall-cmd --reload');
+  }));
+
 const shorewall = {
   zones: 'fw firewall\nnet ipv4\nloc ipv4\nsync ipv4\n',
   interfaces: '?FORMAT 2\nnet eth0 tcpflags,nosmurfs\nloc eth1 tcpflags\nsync eth2\n',

@@ -448,7 +448,7 @@ export class TrafficGroup {
       waitingSinceMs: this.applier.waitingSinceMs,
       replayedUntil: this.#context.replayedUntil(),
       isTableEmpty: table.size === 0,
-      missingHooks: hooksWatch.lack,
+      missingHooks: mastering ? hooksWatch.lastingLack : hooksWatch.lack,
       areHooksChecked: hooksWatch.isChecked,
       shortage: this.parts.room.shortage,
       sharedStateLack: this.#context.sharedStateLack?.(this.isReady) ?? null,

@@ -53,8 +53,12 @@ export class HooksWatch {
   /** The log index when the last scan of the table began. */
   #scannedIndex = -1;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
+  /** When the last look that has ended began. */
+  #answeredForMs = Number.NEGATIVE_INFINITY;
   /** null: no look has succeeded. */
   #hooks: KernelHooks | null = null;
+  /** Until then, the rules that have vanished may be in a reload. null: none are missing, or they were never loaded. */
+  #reloadEndMs: number | null = null;
   #isLooking = false;
   #hasLooked = false;
 
@@ -66,7 +70,8 @@ export class HooksWatch {
   /** Looks if it is about time; what was seen last holds until the kernel answers. */
   check(): void {
     const nowMs = this.#dependencies.clock.nowMs();
-    if (this.#isLooking || nowMs - this.#lookedAtMs < 0.9 * this.#options.intervalMs) return;
+    const isDue = this.#isReloading || nowMs - this.#lookedAtMs >= 0.9 * this.#options.intervalMs;
+    if (this.#isLooking || !isDue) return;
     this.#lookedAtMs = nowMs;
     void this.#look();
   }
@@ -86,11 +91,21 @@ export class HooksWatch {
     return this.#lackOf(this.#examples);
   }
 
-  /** The same for the flows of another table, judged by its first page. */
+  /** The same for a MASTER, which keeps the VIPs through a reload of its rules. */
+  get lastingLack(): KernelLack | null {
+    return this.#isReloading && this.forwardingLack === null ? null : this.lack;
+  }
+
+  /** What the kernel lacks for the flows of another table, judged by its first page. */
   lackFor(table: WatchedTable): KernelLack | null {
     const examples = this.#examples.map((it) => ({ ...it, slot: -1 }));
     table.forEachPage(0, pageRows, (slot) => this.#offer(table, slot, examples));
     return this.#lackOf(examples);
+  }
+
+  /** Only a look that begins after the deadline ends it, so a stalled daemon does not act on an old result. */
+  get #isReloading(): boolean {
+    return this.#reloadEndMs !== null && this.#answeredForMs < this.#reloadEndMs;
   }
 
   #lackOf(examples: readonly Example[]): KernelLack | null {
@@ -105,6 +120,7 @@ export class HooksWatch {
   async #look(): Promise<void> {
     const { kernel, logger, counters } = this.#dependencies;
     const before = this.lack;
+    const hadRules = this.#hooks !== null && this.#lackOf(this.#examples) === null;
     this.#isLooking = true;
     try {
       this.#hooks = await kernel.hooks();
@@ -115,6 +131,9 @@ export class HooksWatch {
     }
     this.#isLooking = false;
     this.#hasLooked = true;
+    this.#answeredForMs = this.#lookedAtMs;
+    if (this.#lackOf(this.#examples) === null) this.#reloadEndMs = null;
+    else if (hadRules) this.#reloadEndMs = this.#lookedAtMs + this.#options.reloadMsMax;
     const now = this.lack;
     if (now?.reason === before?.reason) return;
     this.#dependencies.wake();

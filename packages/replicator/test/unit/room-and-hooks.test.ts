@@ -183,6 +183,36 @@ describe('K15 hooks', () => {
     expect(fw2.trackFile).toBe(1);
   });
 
+  it.each([
+    ['NAT chain', tracking],
+    ['rules', off],
+  ])(
+    'M13 a MASTER stays through reloads without its %s, and yields after a flush',
+    async (_, ipv4) => {
+      const cluster = await activeCluster();
+      const fw1 = cluster.node('fw1');
+      fw1.kernel.born(flowOf({ natTo: '192.168.1.100', status: established | Status.srcNat }));
+      await cluster.clock.advance(2_000);
+      const loaded = fw1.kernel.hooked;
+      const values = new Set<number>();
+      const run = async (hooks: typeof loaded, durationMs: number) => {
+        fw1.kernel.hooked = hooks;
+        for (let ms = 0; ms < durationMs; ms += 100) {
+          await cluster.clock.advance(100);
+          values.add(fw1.trackFile);
+        }
+      };
+      for (let reloads = 0; reloads < 4; reloads += 1) {
+        await run({ ...loaded, ipv4 }, 2_500);
+        await run(loaded, 500);
+      }
+      expect([...values]).toEqual([1]);
+      await run({ ...loaded, ipv4 }, 4_300);
+      expect(fw1.trackFile).toBe(0);
+      expect(reasonOf(fw1)).toMatch(/load the firewall's rules/);
+    },
+  );
+
   it('K15 room and hooks: a kernel that does not answer is asked once, and keeps only a starting node from being ready', async () => {
     const cluster = await activeCluster();
     const fw2 = cluster.node('fw2');
