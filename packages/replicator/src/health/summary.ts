@@ -11,6 +11,8 @@ export interface GroupTraffic {
   /** More than one in a split brain. */
   readonly carriers: readonly string[];
   readonly standbys: readonly string[];
+  /** Lost firewalls, one of which is MASTER while this node's keepalived stays BACKUP. */
+  readonly hiddenMasters?: readonly string[];
   /** Lost firewalls that VRRP may still choose. */
   readonly rivals?: readonly string[];
   /** The daemon of the active node is exiting, so it cannot take the traffic back. */
@@ -83,7 +85,15 @@ function standbyText(
   return isCutOff ? 'This node cannot tell who can take over.' : 'No standby can take over.';
 }
 
-function vacancyText({ active }: GroupTraffic, traffic: string, { members }: BareStatus): string {
+function vacancyText(
+  { active, hiddenMasters = [] }: GroupTraffic,
+  traffic: string,
+  { node, members }: BareStatus,
+): string {
+  if (hiddenMasters.length > 0) {
+    const lost = `${node} cannot reach ${listText(hiddenMasters)} over the member link.`;
+    return `${lost} While keepalived stays BACKUP on ${node}, ${listText(hiddenMasters, 'or')} carries ${traffic}.`;
+  }
   const unknown = members.filter(({ reachable, witness }) => !reachable && !witness);
   if (unknown.length === 0) return `No firewall is known to carry ${traffic}.`;
   const isLost = unknown.some(({ id }) => id === active);

@@ -142,6 +142,7 @@ describe('the health', () => {
     fw3.contacts
       .set('fw1', refused)
       .set('fw2', { failure: failure('certificate', 'UNABLE_TO_VERIFY_LEAF_SIGNATURE') });
+    fw3.problems = stopped('fw3');
     await clock.advance(4_000);
     expect(fw3.health.summary).toMatch(
       /^No reachable firewall carries the traffic\. fw1 did last, and is unreachable\./,
@@ -149,6 +150,7 @@ describe('the health', () => {
     expect(fw3.admin.status().notReadyReason).toBe(
       'No quorum: 1 of 3 voters reachable. fw1: connection refused. fw2: its certificate is from another CA.',
     );
+    fw3.problems = [];
     fw3.node.setVrrp('MASTER');
     expect(fw3.health.summary).toMatch(
       /^fw3 carries the traffic\. No standby can take over\. This node has no quorum/,
@@ -190,7 +192,7 @@ describe('the health', () => {
     fw2.contacts.set('fw1', refused);
     cluster.elect('fw2');
     await clock.advance(5_000);
-    expect(fw2.health.summary).toContain('fw1 cannot be reached, and may have the VIPs.');
+    expect(fw2.health.summary).toContain('While keepalived stays BACKUP on fw2, fw1 carries');
     expect(fw2.health.problems[0]?.cause).toMatch(/^The firewall is up, but raftwalld is not/);
   });
 

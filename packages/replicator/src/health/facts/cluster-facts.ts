@@ -6,6 +6,7 @@ import { problem, rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
 import type { GroupTraffic } from '../summary.ts';
 import { isInTrial, trialRemedy } from '../trial.ts';
+import { withLinkAsCause } from './hidden-master.ts';
 import { pairAdvice } from './pair.ts';
 import { priorityProblems } from './priority-problems.ts';
 import { isSilent, quorumProblems } from './quorum.ts';
@@ -51,9 +52,10 @@ const unreplicatedShareMax = 0.01;
 export function factsOf(status: BareStatus, evidence: Evidence): Facts {
   const traffic = trafficOf(status, evidence.reports);
   const { groups, owners, able } = traffic;
+  const hiddenMasters = [...new Set(groups.flatMap((it) => it.hiddenMasters ?? []))];
   const found = [
-    ...quorumProblems(status, evidence.connections),
-    ...evidence.connections,
+    ...quorumProblems(status, evidence.connections, hiddenMasters),
+    ...evidence.connections.map((it) => withLinkAsCause(it, hiddenMasters)),
     ...(evidence.lasting ?? []),
     ...groups.flatMap((group) => groupProblems(group, status)),
     ...(owners && status.quorum ? ownerProblems(owners) : []),

@@ -1,7 +1,8 @@
 import type { Problem } from '../../views/health.ts';
 import type { BareStatus, MemberStatus } from '../../views/status.ts';
+import { listText } from '../../wording.ts';
 import { problem } from '../registry/problems.ts';
-import { loneMemberTexts } from './pair.ts';
+import { partnerOf } from './pair.ts';
 
 /** Reports arrive about twice as often. A firewall that has lost power stays connected for longer than VRRP needs to replace it. */
 export const silentMsMax = 1_500;
@@ -29,15 +30,65 @@ export function quorumText(members: readonly MemberStatus[]): string {
   ].join(' ');
 }
 
-function canElect(members: readonly MemberStatus[]): boolean {
+/** @param repaired Lost members that count as reachable. */
+function canElect(members: readonly MemberStatus[], repaired: readonly string[] = []): boolean {
   const voters = members.filter(({ role }) => role !== 'learner');
-  return 2 * voters.filter((it) => !isLost(it)).length > voters.length;
+  return 2 * voters.filter((it) => !isLost(it) || repaired.includes(it.id)).length > voters.length;
 }
 
-export function quorumProblems(status: BareStatus, connections: readonly Problem[]): Problem[] {
+/** @param hiddenMasters Lost firewalls whose VRRP adverts may still arrive. */
+export function quorumProblems(
+  status: BareStatus,
+  connections: readonly Problem[],
+  hiddenMasters: readonly string[],
+): Problem[] {
   const { quorum, members } = status;
   if (quorum) return [];
-  const reason = canElect(members) ? 'election' : 'minority';
-  const found = problem('no-quorum', null, quorumText(members), { reason });
-  return [{ ...found, ...(members.some(isLost) && loneMemberTexts(status, connections)) }];
+  const text = quorumText(members);
+  if (canElect(members)) return [problem('no-quorum', null, text, { reason: 'election' })];
+  const remedy =
+    refusalRemedy(status, connections) ??
+    linkRemedy(members, hiddenMasters) ??
+    lostPartnerRemedy(status);
+  const found = problem('no-quorum', null, text, { reason: 'minority', remedy });
+  const partner = partnerOf(status.node, members);
+  if (partner === null) return [found];
+  const cause = `A pair replicates sessions only while its members are connected. Traffic goes on, and replication resumes when ${partner} is back.`;
+  return [{ ...found, cause }];
+}
+
+/** Members that answer are not lost permanently, and may have removed this node. So a forced removal or a recovery would split the cluster. */
+function refusalRemedy(
+  { node, members }: BareStatus,
+  connections: readonly Problem[],
+): string | undefined {
+  const answering = connections.filter(
+    ({ code, reason }) => code !== 'member-unreachable' || reason === 'closed',
+  );
+  const ids = answering.flatMap(({ member }) => member ?? []);
+  if (!canElect(members, ids)) return undefined;
+  const codes = [...new Set(answering.map(({ code }) => code))];
+  const remedy = `The connection with ${listText(ids)} fails, although raftwalld answers there. Follow the remedy of ${listText(codes)}.`;
+  const partner = partnerOf(node, members);
+  const hasNewData = answering.some(({ reason }) => reason === 'incarnation');
+  if (!hasNewData) return remedy;
+  // Members without their data cannot join again while there is no quorum.
+  if (partner === null) return undefined;
+  return `${remedy} Only if ${partner} has lost its data, remove it here with --force first.`;
+}
+
+function linkRemedy(
+  members: readonly MemberStatus[],
+  hiddenMasters: readonly string[],
+): string | undefined {
+  // One running firewall must be enough for a quorum, because the adverts prove no more.
+  if (!hiddenMasters.some((id) => canElect(members, [id]))) return undefined;
+  const master = listText(hiddenMasters, 'or');
+  return `Repair the member link to ${listText(hiddenMasters)}, and check that raftwalld runs there. While keepalived stays BACKUP here, ${master} is up and has the VIPs, so keep it in the cluster.`;
+}
+
+function lostPartnerRemedy({ node, members }: BareStatus): string | undefined {
+  const partner = partnerOf(node, members);
+  if (partner === null) return undefined;
+  return `Repair ${partner} or its link. If it is lost permanently, run \`raftwall members remove ${partner} --force\` on ${node}.`;
 }

@@ -3,6 +3,7 @@ import type { BareStatus, GroupStatus } from '../../views/status.ts';
 import { rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';
 import type { GroupTraffic } from '../summary.ts';
+import { hiddenMastersOf } from './hidden-master.ts';
 import { isLost, isSilent } from './quorum.ts';
 
 type Reports = ReadonlyMap<string, Report>;
@@ -76,11 +77,12 @@ function carriersOf(
 }
 
 function groupTraffic(
-  { name, active, local }: GroupStatus,
+  group: GroupStatus,
   status: BareStatus,
   reports: Reports,
   able: readonly string[],
 ): GroupTraffic {
+  const { name, active, local } = group;
   const masters = status.members
     .filter((member) => {
       const { id, reachable, vrrp } = member;
@@ -102,6 +104,7 @@ function groupTraffic(
     active,
     carriers,
     standbys,
+    hiddenMasters: hiddenMastersOf(group, status, reports),
     rivals: staleRivals(status, reports),
     isHandingOver,
     lossyModes,

@@ -1,0 +1,59 @@
+import { expect, it } from 'vitest';
+import { FakeCluster } from '../support/fake-cluster.ts';
+import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
+
+/** The standby of a pair, whose connections to the MASTER fail. */
+async function cutOffStandby(reason, code = '') {
+  const cluster = await new FakeCluster(['fw1', 'fw2']).start();
+  const nodes: WatchedNode[] = [];
+  for (const node of cluster.nodes) nodes.push(new WatchedNode(node, 'follow', () => nodes));
+  const [fw1, fw2] = nodes;
+  fw1.node.setVrrp('MASTER');
+  await cluster.clock.advance(3_000);
+  fw1.node.connected = false;
+  cluster.leader = '';
+  fw2.contacts.set('fw1', { failure: { reason, code, message: 'm' }, silentMs: 7_000 });
+  await cluster.clock.advance(5_000);
+  return fw2;
+}
+
+const problemOf = ({ health }: WatchedNode, code: string) =>
+  health.problems.find((it) => it.code === code);
+
+it('M9 a standby that stays BACKUP names the member link, and advises no removal', async () => {
+  const fw2 = await cutOffStandby('timeout');
+  expect(fw2.health.summary).toMatch(
+    /^fw2 cannot reach fw1 over the member link\. While keepalived stays BACKUP on fw2, fw1 carries the traffic\./,
+  );
+  expect(problemOf(fw2, 'member-unreachable').remedy).toMatch(/^Check the cable/);
+  expect(problemOf(fw2, 'no-quorum').remedy).toMatch(/^Repair the member link to fw1/);
+  expect(JSON.stringify(fw2.health)).not.toContain('--force');
+
+  fw2.node.setVrrp('MASTER');
+  expect(problemOf(fw2, 'member-unreachable').cause).toMatch(/^The firewall is down/);
+  expect(problemOf(fw2, 'no-quorum').remedy).toContain('members remove fw1 --force');
+});
+
+it.each([
+  ['feature-level', '', 'member-refused', false],
+  ['certificate', 'UNABLE_TO_VERIFY_LEAF_SIGNATURE', 'member-certificate-untrusted', false],
+  ['certificate', 'CERT_HAS_EXPIRED', 'member-certificate-expired', false],
+  ['cluster-id', '', 'cluster-name-mismatch', false],
+  ['incarnation', '', 'member-refused', true],
+])('M9 no-quorum after the refusal %s %s points to %s', async (reason, code, cause, mayForce) => {
+  const fw2 = await cutOffStandby(reason, code);
+  fw2.node.setVrrp('MASTER');
+  const { remedy } = problemOf(fw2, 'no-quorum');
+  expect(remedy).toContain(`Follow the remedy of ${cause}.`);
+  expect(remedy.includes('--force')).toBe(mayForce);
+});
+
+it('M9 a larger cluster is not told to recover from members that are only refused', async () => {
+  const { cluster, clock, fw1, fw2, fw3 } = await watchedCluster();
+  for (const { node } of [fw2, fw3]) node.connected = false;
+  cluster.leader = '';
+  await clock.advance(5_000);
+  expect(problemOf(fw1, 'no-quorum').remedy).toContain('raftwall recover');
+  fw1.contacts.set('fw2', { failure: { reason: 'feature-level', code: '', message: 'm' } });
+  expect(problemOf(fw1, 'no-quorum').remedy).not.toContain('raftwall recover');
+});
