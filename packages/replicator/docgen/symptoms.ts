@@ -211,8 +211,8 @@ export const symptoms: readonly Symptom[] = [
         see('member-certificate-expired', 'member-certificate-untrusted'),
       ],
       [
-        'A member was reinstalled, removed or renamed.',
-        see('member-refused', 'cluster-name-mismatch'),
+        'A member was reinstalled, removed, renamed or cloned.',
+        see('member-refused', 'cluster-name-mismatch', 'node-cloned'),
       ],
       [
         'They connect, but one never catches up.',

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { parseDocument } from 'yaml';
 import { stateNames } from '../../../daemon/src/config/state-names.ts';
+import { cloneOf } from './clone.ts';
 import { CONFIG, DATA, type Operator } from './operator.ts';
 import type { Operators, RemedyCase } from './operators.ts';
 
@@ -51,6 +52,20 @@ function failedRenewal(code: string, days: number, observer: 'fw1' | 'fw3'): Rem
       rmSync(join(bin, 'openssl'));
       return fw3.type(reload);
     },
+  };
+}
+
+function clonedStandby(): RemedyCase {
+  let clone: Operator;
+  return {
+    name: 'node-cloned',
+    cause: async ({ cluster, fw3 }) => {
+      clone = await cloneOf(cluster, fw3, 4);
+      await clone.type(start);
+      return await clone.problem('node-cloned');
+    },
+    remedy: /Run `(.+?)`, `(.+?)` and `(.+?)` on this machine/,
+    apply: (_, ...commands) => clone.type(...commands),
   };
 }
 
@@ -116,6 +131,7 @@ export const memberCases: readonly RemedyCase[] = [
     remedy: resetThere,
     apply: (site, ...commands) => site.rejoin(site.fw3, commands),
   },
+  clonedStandby(),
   {
     name: 'a damaged log on the MASTER',
     cause: async ({ fw1 }) => {

@@ -1,4 +1,5 @@
 import type { NodeId } from '../core/types.ts';
+import type { RunId } from './clone-check.ts';
 import type { Contacts } from './contacts.ts';
 import type { Credentials } from './credentials.ts';
 import { PeerRefusedError } from './errors.ts';
@@ -14,6 +15,8 @@ import type { TokenBucket } from './token-bucket.ts';
 export interface TransportContext {
   /** As it is now: the generation may become known later. */
   readonly identity: Identity;
+  /** This transport's `RunId`. It travels in a pong before the hello or the welcome, where releases without it ignore it. */
+  readonly runId: Uint8Array;
   readonly limits: TransportLimits;
   /** The local interface that reaches this peer's link-local address; null: the zone in that address. */
   readonly zoneOf: (peer: string) => string | null;
@@ -29,6 +32,8 @@ export interface TransportContext {
   readonly refusalOfNote: (peer: NodeId, note: Uint8Array) => string | null;
   /** Why the peer is refused for its note; null if it is not. */
   readonly refusalOf: (peer: NodeId) => Refusal | null;
+  /** See `CloneCheck`. */
+  readonly isClone: (peer: NodeId, runId: RunId) => Promise<boolean>;
   /** A lane has connected or was lost, or another link is in use, or a note has had a peer refused. */
   readonly onPeersChanged: () => void;
   readonly metrics: TransportMetrics;

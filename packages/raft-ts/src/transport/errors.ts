@@ -12,6 +12,8 @@ export type RefusalReason =
   | 'wrong-peer'
   /** The peer calls itself by our own id. */
   | 'own-id'
+  /** Another process with the dialling node's id answers at that member's address. */
+  | 'clone'
   /** The peer's data directory is another one than before: it was wiped or replaced. */
   | 'incarnation'
   /** The dialling node is not in the other one's configuration. */
@@ -29,6 +31,7 @@ export const refusalReasons: readonly RefusalReason[] = [
   'cluster-generation',
   'wrong-peer',
   'own-id',
+  'clone',
   'incarnation',
   'not-member',
   'feature-level',

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { Message } from '../core/message.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import type { SnapshotOffered } from '../ports.ts';
+import { type RunId, runIdOf } from './clone-check.ts';
 import { Connection } from './connection.ts';
 import { helloTo, refusedBySelf, type TransportContext } from './context.ts';
 import { PeerRefusedError, ProtocolError, ProtocolVersionError } from './errors.ts';
@@ -17,6 +18,7 @@ import {
   judgeHello,
   type Refusal,
 } from './handshake.ts';
+import { plainHost } from './member-port.ts';
 import { decodeMessage } from './message-codec.ts';
 import { type SnapshotRefusal, snapshotFrameBytesMax } from './snapshot-codec.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
@@ -47,6 +49,7 @@ export class Inbound {
   readonly remoteHost: string;
   /** The address of this member that the peer has dialled. */
   readonly link: string;
+  runId: RunId = null;
   #stage: Stage = 'waiting';
   #hello: Hello | null = null;
   /** As a stranger has answered. */
@@ -64,6 +67,9 @@ export class Inbound {
       socket,
       {
         onFrame: (type, body) => this.#onFrame(type, body),
+        onPong: (body) => {
+          if (this.#stage === 'waiting') this.runId = runIdOf(body);
+        },
         pongBody: () => (this.#carriesNotes ? context.note() : undefined),
         onClose: (error) => {
           if (this.#stage === 'waiting') this.#noteVersion(error);
@@ -179,7 +185,7 @@ export class Inbound {
       ? (judgeHello(identity, hello) ?? refusalOf(hello.from))
       : { reason: 'certificate', detail: `the certificate is not for ${hello.from}` };
     if (refusal !== null) this.#conclude(hello, refusal);
-    else if (!gate.isStranger(hello.from)) this.#checkIncarnation(hello);
+    else if (!gate.isStranger(hello.from)) this.#checkIdentity(hello);
     else {
       this.#stage = 'asking';
       this.#connection.writeFrame(FrameType.joinedAt);
@@ -189,7 +195,7 @@ export class Inbound {
   #onJoinedAt(hello: Hello, joinedAt: Index): void {
     this.#joinedAt = joinedAt;
     if (this.#context.gate.admits(hello.from, joinedAt)) {
-      this.#checkIncarnation(hello);
+      this.#checkIdentity(hello);
       return;
     }
     this.#events.onStrangerRefused(hello.from, this.remoteHost);
@@ -197,15 +203,23 @@ export class Inbound {
     this.#conclude(hello, { reason: 'not-member', detail });
   }
 
-  #checkIncarnation(hello: Hello): void {
+  #checkIdentity(hello: Hello): void {
     this.#stage = 'judging';
-    this.#context.registry.check(hello.from, hello.incarnation).then(
+    this.#refusalOfIdentity(hello).then(
       (refusal) => this.#conclude(hello, refusal),
       (error: Error) => {
         this.#context.onError(error);
         this.destroy();
       },
     );
+  }
+
+  async #refusalOfIdentity({ from, incarnation }: Hello): Promise<Refusal | null> {
+    const { registry, isClone } = this.#context;
+    const refusal = await registry.check(from, incarnation);
+    if (refusal !== null || !(await isClone(from, this.runId))) return refusal;
+    const detail = `the node at ${plainHost(this.remoteHost)} is a clone: another ${from} answers at that member's address`;
+    return { reason: 'clone', detail };
   }
 
   #conclude(hello: Hello, refusal: Refusal | null): void {
@@ -225,6 +239,7 @@ export class Inbound {
     const frameBytesMax = this.#receiver === null ? limits.frameBytesMax : snapshotFrameBytesMax;
     this.#connection.open(frameBytesMax);
     const welcome = encodeHello(helloTo(this.#context, hello.from, hello.lane));
+    if (this.runId !== null) this.#connection.writeFrame(FrameType.pong, this.#context.runId);
     this.#connection.writeFrame(FrameType.welcome, welcome);
     metrics.connectionsTotal.inc();
     refusals.clear('accepted', hello.from);

@@ -1,4 +1,5 @@
 import type { Buffer } from 'node:buffer';
+import type { DialledRun } from './clone-check.ts';
 import { redialDelayMs, type TransportContext } from './context.ts';
 import { PeerRefusedError, ProtocolError } from './errors.ts';
 import { FrameType } from './frame.ts';
@@ -46,6 +47,11 @@ export class Lane {
   /** The peer's hello; null when it is not connected. */
   get hello(): Hello | null {
     return this.#hello;
+  }
+
+  /** Null when it is not connected. */
+  get run(): DialledRun | null {
+    return this.isReady ? this.#outbound : null;
   }
 
   /** For the peer's last note on this lane. */

@@ -1,6 +1,7 @@
 import type { Buffer } from 'node:buffer';
 import type { NodeId } from '../core/types.ts';
 import type { Address } from './address.ts';
+import { type DialledRun, type RunId, runIdOf } from './clone-check.ts';
 import { Connection } from './connection.ts';
 import { type ConnectionFailure, failureOf, isCertificateError, noteBytesMax } from './contacts.ts';
 import { helloTo, refusedBySelf, type TransportContext } from './context.ts';
@@ -39,7 +40,8 @@ export interface Destination {
 }
 
 /** A connection that this member dials: it says hello, checks who answers, and then belongs to its owner. */
-export class Outbound {
+export class Outbound implements DialledRun {
+  runId: RunId = null;
   /** For the peer's last note. The connection stays open then, so the refusal ends with the process that has sent the note. */
   refusal: Refusal | null = null;
   readonly #context: TransportContext;
@@ -53,6 +55,8 @@ export class Outbound {
   #hasLowerLevel = false;
   /** Why this end gave the connection up. */
   #timeout: ConnectionFailure | null = null;
+  /** The callers of `answers`: at most one for each inbound handshake in an idle timeout. */
+  readonly #awaitingPong: ((isAnswered: boolean) => void)[] = [];
 
   constructor(context: TransportContext, destination: Destination, events: OutboundEvents) {
     this.#context = context;
@@ -60,6 +64,7 @@ export class Outbound {
     this.#events = events;
     const { peer, address, lane } = destination;
     const socket = context.credentials.dial(address, peer, () => {
+      this.#connection.writeFrame(FrameType.pong, context.runId);
       this.#connection.writeFrame(FrameType.hello, encodeHello(helloTo(context, peer, lane)));
     });
     this.#connection = new Connection(
@@ -107,6 +112,11 @@ export class Outbound {
     else if (isPingDue) this.#connection.writeFrame(FrameType.ping);
   }
 
+  answers(): Promise<boolean> {
+    this.writeFrame(FrameType.ping);
+    return new Promise((resolve) => this.#awaitingPong.push(resolve));
+  }
+
   destroy(error?: Error): void {
     this.#connection.destroy(error);
   }
@@ -124,13 +134,21 @@ export class Outbound {
 
   #onPong(body: Buffer): void {
     const { peer } = this.#destination;
-    if (!this.#isReady) return;
+    if (!this.#isReady) {
+      this.runId ??= runIdOf(body);
+      return;
+    }
+    this.#settlePings(true);
     const isNote =
       body.length > 0 && body.length <= noteBytesMax && !this.#context.gate.isStranger(peer);
     if (isNote && this.#hasLowerLevel) this.#judgeNote(body);
     if (!this.#isContact) return;
     this.#context.contacts.onAnswer(peer);
     if (isNote && this.refusal === null) this.#context.onNote(peer, body);
+  }
+
+  #settlePings(isAnswered: boolean): void {
+    while (this.#awaitingPong.length > 0) this.#awaitingPong.pop()!(isAnswered);
   }
 
   #judgeNote(note: Buffer): void {
@@ -191,6 +209,7 @@ export class Outbound {
   #onClose(error: Error | null): void {
     this.#isClosed = true;
     this.#isReady = false;
+    this.#settlePings(false);
     clearTimeout(this.#timer);
     const { peer } = this.#destination;
     if (this.#isContact) this.#context.contacts.onFailure(peer, this.#timeout ?? failureOf(error));

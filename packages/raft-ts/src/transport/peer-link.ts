@@ -2,6 +2,7 @@ import type { Message } from '../core/message.ts';
 import type { NodeId } from '../core/types.ts';
 import type { Done } from '../ports.ts';
 import { type Address, formatAddress } from './address.ts';
+import { CloneCheck } from './clone-check.ts';
 import type { TransportContext } from './context.ts';
 import { SnapshotNotSentError, type SnapshotSendFailure } from './errors.ts';
 import type { Refusal } from './handshake.ts';
@@ -30,6 +31,9 @@ export class PeerLink {
   /** `host:port`. */
   readonly address: string;
   readonly routes: Routes;
+  readonly clones = new CloneCheck(() =>
+    this.routes.all.flatMap(({ control }) => control.run ?? []),
+  );
   readonly #context: TransportContext;
   readonly #peer: NodeId;
   #snapshot: SnapshotSender | null = null;

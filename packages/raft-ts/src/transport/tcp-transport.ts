@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import type net from 'node:net';
 import type { Message, SnapshotMessage } from '../core/message.ts';
 import type { Index, NodeId } from '../core/types.ts';
@@ -13,6 +14,7 @@ import {
   zoneOf,
 } from './address.ts';
 import { BackupListeners } from './backup-listeners.ts';
+import { runIdBytes } from './clone-check.ts';
 import { checksPerIdleTimeout } from './connection.ts';
 import { Contacts, failureOf, noteBytesMax, type PeerContact } from './contacts.ts';
 import { refusedBySelf, type TransportContext } from './context.ts';
@@ -323,6 +325,7 @@ export class TcpTransport implements Transport {
       get identity() {
         return { ...fixed, clusterGeneration: generation(), address };
       },
+      runId: randomBytes(runIdBytes),
       limits: this.#options.limits,
       zoneOf: this.#dependencies.zoneOf ?? (() => zoneOf(host)),
       ownBackups: () => this.#backups.get(id) ?? [],
@@ -338,7 +341,11 @@ export class TcpTransport implements Transport {
       onNote: onNote ?? (() => undefined),
       refusalOfNote: this.#dependencies.refusalOfNote ?? (() => null),
       refusalOf: (peer) => this.#links.get(peer)?.refusal ?? null,
-      onPeersChanged: () => this.#updateSideChannel(),
+      isClone: async (peer, runId) => (await this.#links.get(peer)?.clones.isClone(runId)) ?? false,
+      onPeersChanged: () => {
+        this.#closeRivals();
+        this.#updateSideChannel();
+      },
       metrics: metrics ?? noMetrics,
       snapshotBucket: this.#makeBucket(),
       random: random ?? Math.random,
@@ -422,6 +429,14 @@ export class TcpTransport implements Transport {
     }
     this.#noteStranger(accepted);
     if (accepted.peer !== null) this.#links.get(accepted.peer)?.hurry();
+  }
+
+  /** A clone is accepted while this member has no connection to the original. It has to repeat its handshake when there is one. */
+  #closeRivals(): void {
+    for (const inbound of this.#inbound) {
+      const { peer, runId } = inbound;
+      if (peer !== null && this.#links.get(peer)?.clones.isRival(runId)) inbound.destroy();
+    }
   }
 
   /** The peer has become a member, anew perhaps, or is none any more: it says again which data directory stands behind its id. */

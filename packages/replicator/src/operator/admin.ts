@@ -241,6 +241,10 @@ export class Admin implements AdminPort {
       const message = `${change.id} runs, and has removed this node. This node must join again: run \`raftwall reset\``;
       throw new RefusalError('member-change-failed', message);
     }
+    if (change.kind === 'remove' && this.board.isCloneFor(change.id)) {
+      const message = `${change.id} runs, and this node is a clone of its partner. See \`raftwall status\``;
+      throw new RefusalError('member-change-failed', message);
+    }
     let isDrained = false;
     try {
       await this.#memberChanges.run(change, async (id) => {

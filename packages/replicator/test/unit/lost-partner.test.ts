@@ -57,3 +57,11 @@ it('M9 a larger cluster is not told to recover from members that are only refuse
   fw1.contacts.set('fw2', { failure: { reason: 'feature-level', code: '', message: 'm' } });
   expect(problemOf(fw1, 'no-quorum').remedy).not.toContain('raftwall recover');
 });
+
+it('M8 a clone reports what it is, and cannot remove the partner of its original', async () => {
+  const fw2 = await cutOffStandby('clone');
+  expect(fw2.log).toContainEqual(expect.stringMatching(/^error This node is a clone/));
+  expect(problemOf(fw2, 'no-quorum').remedy).toContain('Follow the remedy of node-cloned.');
+  const removal = fw2.admin.changeMembers({ kind: 'remove', id: 'fw1', force: true });
+  await expect(removal).rejects.toThrow('this node is a clone');
+});

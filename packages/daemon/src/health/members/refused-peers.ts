@@ -49,14 +49,15 @@ export class RefusedPeers {
       if (nowMs - atMs > leavingMs) this.#connectedAtMs.delete(id);
   }
 
-  onRefused({ peer, reason, message, detail }: PeerRefusedError): void {
-    if (peer !== null && this.#isMember(peer)) return;
+  onRefused({ peer, by, reason, message, detail }: PeerRefusedError): void {
+    const isClone = reason === 'clone' && by === 'self';
+    if (peer !== null && this.#isMember(peer) && !isClone) return;
     if (reason === 'not-member' && !this.#isStranger(peer ?? '')) return;
     this.#log.write(
       'warn',
       peer,
       { peer, reason },
-      `A handshake on the member port failed: ${peer === null ? detail : message}`,
+      `A handshake on the member port failed: ${peer === null || isClone ? detail : message}`,
     );
   }
 

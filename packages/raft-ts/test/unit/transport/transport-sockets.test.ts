@@ -489,3 +489,58 @@ describe('bytes from strangers', () => {
     expect(b.counts.of('connectionsTotal')).toBe(0);
   });
 });
+
+describe('M8 two processes with one id and one data directory', () => {
+  const incarnation = '7'.repeat(32);
+  const reasons = (member: Member) => member.refused.map(({ by, reason }) => `${by} ${reason}`);
+  const isConnected = (a: Member, b: Member) =>
+    a.transport.isReachable(b.id) && b.transport.isReachable(a.id);
+
+  it('the clone is refused, also while the original is down, until it has the address', async () => {
+    const [a, b, clone] = [await alone('a'), ...(await twins())];
+    a.knows(b);
+    b.knows(a);
+    await eventually(() => isConnected(a, b));
+    const connections = b.counts.of('connectionsTotal');
+    clone.knows(a);
+    await eventually(() => clone.counts.of('refusalsTotal') > 6);
+    expect([reasons(a), reasons(clone)]).toEqual([['self clone'], ['peer clone']]);
+    expect(b.counts.of('connectionsTotal')).toBe(connections);
+
+    const { address } = b;
+    await b.transport.stop();
+    await eventually(() => clone.counts.of('refusalsTotal') > 20);
+    expect(clone.counts.of('connectionsTotal')).toBe(0);
+    clone.transport.setBackupAddresses(new Map([['b', [address]]]));
+    await eventually(() => isConnected(a, clone));
+  });
+
+  it('a clone that has connected first gives way to the original', async () => {
+    const [a, b, clone] = [await alone('a'), ...(await twins())];
+    const line = await cuttableLine(b.transport.port!);
+    line.cut();
+    a.transport.setPeers(new Map([['b', `127.0.0.1:${line.port}`]]));
+    clone.knows(a);
+    await eventually(() => clone.transport.isReachable('a'));
+    line.mend();
+    await eventually(() => clone.transport.contactOf('a').failure?.reason === 'clone');
+    b.knows(a);
+    await eventually(() => isConnected(a, b));
+    expect(reasons(b)).toEqual([]);
+  });
+
+  it('a member that returns before the connection to its last process has ended is no clone', async () => {
+    const [a, b, rebooted] = [await alone('a'), ...(await twins())];
+    const line = await cuttableLine(b.transport.port!);
+    a.transport.setPeers(new Map([['b', `127.0.0.1:${line.port}`]]));
+    await eventually(() => a.transport.isReachable('b'));
+    line.cut();
+    rebooted.knows(a);
+    await eventually(() => rebooted.transport.isReachable('a'));
+    expect([...reasons(a), ...reasons(rebooted)]).toEqual([]);
+  });
+
+  async function twins(): Promise<Member[]> {
+    return [await alone('b', {}, incarnation), await alone('b', {}, incarnation)];
+  }
+});

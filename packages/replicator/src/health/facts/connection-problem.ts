@@ -54,6 +54,10 @@ export function connectionProblem(
     const text = `${id} runs ${release}, which is incompatible with this node: ${way}.`;
     return found('member-refused', `incompatible release (${way})`, text, failure.reason);
   }
+  if (failure?.reason === 'clone') {
+    const text = `This node is a clone of a running member. ${id} is connected to the original, and refuses this node.`;
+    return found('node-cloned', 'it refuses this node as a clone', text);
+  }
   const refusal = failure && refusalOf(failure);
   if (failure !== null && refusal !== null) {
     const [code, error] = refusal;

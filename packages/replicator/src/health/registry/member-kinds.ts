@@ -138,6 +138,18 @@ export const memberKinds = {
     risksSessions: false,
     check: 'cluster.members',
   },
+  'node-cloned': {
+    severity: 'error',
+    title: 'This node is a clone of a member',
+    isSelfExplanatory: true,
+    cause:
+      "Another machine with the same node.id and data runs at this member's address, as after a VM was cloned. The cluster goes on with that machine.",
+    remedy:
+      'Run `systemctl stop keepalived`, `systemctl stop raftwalld` and `raftwall reset --yes` on this machine. Skip the printed steps, because they would remove the original from the cluster. To add this machine as a further firewall, let it join with a new id and its own address.',
+    isConnection: true,
+    risksSessions: false,
+    check: 'cluster.members',
+  },
   'non-member-refused': {
     severity: 'warning',
     title: 'A node that is not a member tries to connect',

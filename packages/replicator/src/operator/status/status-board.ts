@@ -108,6 +108,11 @@ export class StatusBoard {
     return this.#sources.contactOf(member)?.failure?.reason === 'cluster-generation';
   }
 
+  /** Whether that member is connected to another machine with this node's id. */
+  isCloneFor(member: string): boolean {
+    return this.#sources.contactOf(member)?.failure?.reason === 'clone';
+  }
+
   /** The report of this node or of a reachable member, as of the last check. */
   reportOf(member: string): Report | null {
     return member === this.#node.options.node
