@@ -717,6 +717,25 @@ tests:
       - { series: 'raftwall_quorum{instance="fw3"}', values: "0x40" }
     alert_rule_test:
       - { eval_time: 10m, alertname: RaftwallSessionsUnsafe, exp_alerts: [] }
+  - name: Unproven sessions raise no critical alert
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
+      - { series: 'raftwall_sessions_unproven{instance="fw1"}', values: "1x20 0x20" }
+      - { series: 'raftwall_quorum{instance="fw1"}', values: "1x40" }
+      - { series: 'raftwall_sessions_safe{instance="fw3"}', values: "0x40" }
+      - { series: 'raftwall_sessions_unproven{instance="fw3"}', values: "0x40" }
+      - { series: 'raftwall_quorum{instance="fw3"}', values: "0x40" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftwallSessionsUnsafe, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: RaftwallSessionsUnsafe
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "A failure now may lose sessions"
+              description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
+              runbook: docs/operations/runbook.md#raftwallsessionsunsafe
   - name: Planned work raises no alert
     interval: 30s
     input_series:

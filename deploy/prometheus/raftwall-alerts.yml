@@ -11,8 +11,8 @@ groups:
           description: "Prometheus could not scrape the daemon for 30 s. The kernel keeps forwarding, but this node cannot take over."
           runbook: docs/operations/runbook.md#raftwalldown
       - alert: RaftwallSessionsUnsafe
-        # The nodes with a quorum decide, if there are any. Planned work and a trial are silent.
-        expr: (min(raftwall_sessions_safe and raftwall_quorum == 1) or min(raftwall_sessions_safe)) == 0 unless max(raftwall_planned_changes) > 0 unless min(raftwall_trial unless raftwall_witness == 1) == 1
+        # The nodes with a quorum decide, if there are any. Planned work and a trial are silent. Unproven sessions raise only a warning.
+        expr: (min((raftwall_sessions_unproven == 1 or raftwall_sessions_safe) and raftwall_quorum == 1) or min(raftwall_sessions_safe)) == 0 unless max(raftwall_planned_changes) > 0 unless min(raftwall_trial unless raftwall_witness == 1) == 1
         for: 2m
         labels: { severity: critical }
         annotations:

@@ -11,6 +11,12 @@ export function pluralText(count: number, noun: string, countText = String(count
   return `${countText} ${noun}${count === 1 ? '' : 's'}`;
 }
 
+/** `28 protected, 12 unproven`. Counts of 0 are left out. */
+export function sessionsText(counts: Readonly<Record<string, number>>): string {
+  const present = Object.entries(counts).filter(([, count]) => count > 0);
+  return present.map(([protection, count]) => `${count} ${protection}`).join(', ');
+}
+
 /** Replaces line breaks and other control characters by a space. */
 export function oneLine(text: string): string {
   return text.replace(/\p{Cc}+/gu, ' ');

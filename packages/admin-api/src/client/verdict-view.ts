@@ -2,7 +2,7 @@
 import type { FlowExplanation, Health } from '@raftwall/replicator';
 
 export { stateNames } from '@raftwall/netlink/constants';
-export { listText, oneLine, pluralText } from '@raftwall/replicator/wording';
+export { listText, oneLine, pluralText, sessionsText } from '@raftwall/replicator/wording';
 export { durationText, outageText } from './duration-text.ts';
 
 /** Never `ok` while sessions are not safe, although the alarm may still wait. */
@@ -23,17 +23,20 @@ export function plannedText(health: Health): string | null {
   return [...changes, protectionText(health), deadline].join(' ');
 }
 
-function protectionText({ sessionsSafe, trial }: Health): string {
+/** The verdict during planned work. */
+export function protectionText({ sessionsSafe, protection, trial }: Health): string {
   if (trial) return 'Sessions do not depend on raftwall in a trial.';
+  if (protection === 'unproven') return 'Some sessions are unproven meanwhile.';
   return `Sessions are ${sessionsSafe ? 'protected' : 'not protected'} meanwhile.`;
 }
 
 /** The verdict on one flow. */
 export function survivalText(
-  { survives, reason, cause }: FlowExplanation,
+  { survives, protection, reason, cause }: FlowExplanation,
   isTrial: boolean,
 ): string {
   if (survives) return isTrial ? 'yes, after `raftwall trial accept`' : 'yes';
+  if (protection === 'unproven') return `unproven. ${cause}`;
   return `${isUncertain(reason) ? 'uncertain' : 'no'}. ${cause}`;
 }
 
@@ -56,5 +59,5 @@ export function pathText({
 
 /** Whether a flow with this reason may survive after all. */
 export function isUncertain(reason: FlowExplanation['reason']): boolean {
-  return reason === 'firewalls-differ' || reason === 'at-risk';
+  return reason === 'firewalls-differ' || reason === 'at-risk' || reason === 'path-untested';
 }

@@ -20,7 +20,7 @@ export function registerCoverageMetrics(registry: Registry, node: Pick<AdminPort
   add(
     {
       name: 'raftwall_coverage_ratio',
-      help: 'Share of the forwarded flows that are replicated; 0 while no standby can take over',
+      help: 'Share of the forwarded flows that are replicated and use no untested path; 0 while no standby can take over',
     },
     (gauge, { share }) => gauge.set(share),
   );
@@ -30,6 +30,17 @@ export function registerCoverageMetrics(registry: Registry, node: Pick<AdminPort
       help: "Open, forwarded flows in the active nodes' kernels, replicated or not",
     },
     (gauge, { forwarded }) => gauge.set(forwarded),
+  );
+  add(
+    {
+      name: 'raftwall_sessions',
+      help: 'Forwarded flows that are protected, unproven or unprotected',
+      labelNames: ['protection'],
+    },
+    (gauge, { sessions }) => {
+      for (const [protection, flows] of Object.entries(sessions ?? {}))
+        gauge.set({ protection }, flows);
+    },
   );
   add(
     {

@@ -18,10 +18,18 @@ const times = [
 export function registerProofMetrics(registry: Registry, node: Pick<AdminPort, 'status'>): void {
   new Gauge({
     name: 'raftwall_sessions_safe',
-    help: '1 if every standby that can take over has a fresh proof, and no problem puts sessions at risk',
+    help: '1 if every standby that can take over has a fresh proof, no problem puts sessions at risk, and no session is unproven',
     registers: [registry],
     collect() {
       this.set(Number(node.status().health.sessionsSafe));
+    },
+  });
+  new Gauge({
+    name: 'raftwall_sessions_unproven',
+    help: '1 if raftwall_sessions_safe is 0 only because some sessions are unproven',
+    registers: [registry],
+    collect() {
+      this.set(Number(node.status().health.protection === 'unproven'));
     },
   });
   for (const [field, name, help] of times) {

@@ -1,4 +1,4 @@
-import type { NodeStatus } from '@raftwall/admin-api/client';
+import type { Coverage, NodeStatus } from '@raftwall/admin-api/client';
 import { type Finding, failed, orOk, unintendedReasons } from '@raftwall/daemon/host-checks';
 import { classText, coverageText } from '../output/coverage-text.ts';
 import { flowLine } from '../output/flow-line.ts';
@@ -25,7 +25,16 @@ export function coverageChecks({ coverage, active, health, trial }: NodeStatus):
       remedy: it.remedy,
     }),
   );
+  troubles.push(...unprovenChecks(coverage));
   // Without a standby the daemon reports a problem of its own.
   if (!coverage.hasStandby) return troubles;
   return orOk('coverage.flows', troubles, coverageText(coverage, health.sessionsSafe));
+}
+
+/** From the counts, because the alarm of the problem may still wait. */
+function unprovenChecks(coverage: Coverage): Finding[] {
+  if (!coverage.sessions?.unproven) return [];
+  const places = new Set(coverage.untested?.map(({ message }) => message));
+  const found = [`${coverageText(coverage)}.`, ...places].join(' ');
+  return [failed('sessions-unproven', null, { found })];
 }

@@ -1,4 +1,4 @@
-import type { HealthProblem, NodeStatus } from '@raftwall/admin-api/client';
+import { type HealthProblem, type NodeStatus, protectionText } from '@raftwall/admin-api/client';
 import { checkOf, type Finding, failed, ok, rowOf } from '@raftwall/daemon/host-checks';
 
 /**
@@ -29,7 +29,8 @@ export function withHealth(
 
 /** Sessions are not protected, and neither a problem, a planned change nor a trial gives the reason. */
 export function hasUnexplainedRisk({ health, trial }: NodeStatus): boolean {
-  if (health.sessionsSafe || trial || health.planned !== undefined) return false;
+  if (health.sessionsSafe || health.protection === 'unproven') return false;
+  if (trial || health.planned !== undefined) return false;
   return !health.problems.some((it) => rowOf(it).risksSessions);
 }
 
@@ -62,9 +63,9 @@ function passedChecks({
 }
 
 function verdictChecks(status: NodeStatus): Finding[] {
-  const { planned, sessionsSafe, summary } = status.health;
+  const { planned, summary } = status.health;
   if (planned !== undefined) {
-    const verdict = `Sessions are ${sessionsSafe ? '' : 'not '}protected meanwhile.`;
+    const verdict = protectionText(status.health);
     const found = [...planned.map(({ message }) => message), verdict].join(' ');
     return [failed('change-in-progress', null, { found })];
   }

@@ -46,7 +46,7 @@ export function surveyChecks({ nodes }: SurveyReport, { health }: NodeStatus): F
   ];
 }
 
-/** An untested place is no fault. The failures are part of the health. */
+/** An untested place is no fault. The failures and the unproven sessions are part of the health. */
 export function pathChecks(status: NodeStatus): Finding[] {
   if (status.witness) return [];
   const isFailing = status.members.some(({ paths }) =>

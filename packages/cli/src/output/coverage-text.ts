@@ -3,6 +3,7 @@ import {
   type Explanation,
   type FlowExplanation,
   pathText,
+  sessionsText,
   survivalText,
 } from '@raftwall/admin-api/client';
 import { flowLine } from './flow-line.ts';
@@ -11,12 +12,13 @@ type FlowClass = Coverage['classes'][number];
 
 /** @param isSafe the verdict, which the share must not contradict */
 export function coverageText(
-  { share, forwarded, replicated, hasStandby }: Coverage,
+  { share, forwarded, replicated, hasStandby, sessions }: Coverage,
   isSafe = true,
 ): string {
   const percent = `${percentText(share)} of flows would survive a failover`;
   const counts = `${replicated} of ${forwarded} forwarded flows are replicated`;
   if (hasStandby && (!isSafe || forwarded === 0)) return counts;
+  if (sessions?.unproven) return `${sessionsText(sessions)} (${counts})`;
   return `${percent} (${hasStandby ? '' : 'no standby can take over; '}${counts})`;
 }
 

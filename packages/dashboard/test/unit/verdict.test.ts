@@ -172,11 +172,21 @@ it('V5 planned work is one line, and no tile is red', () => {
   expect(factsOf(plannedStatus()).filter(({ tone }) => tone === 'bad')).toEqual([]);
 });
 
+it('unproven sessions are counted apart, and the remedy is a drill', () => {
+  const sessions = { protected: 28, unproven: 12, unprotected: 0 };
+  const status = statusWith();
+  expect(survivalOf({ ...status, coverage: { ...status.coverage, sessions } })).toEqual({
+    tone: 'warning',
+    value: '12 unproven',
+    notes: ['28 protected, 12 unproven.', expect.stringContaining('raftwall drill')],
+  });
+});
+
 it('no share is shown that the verdict does not promise', () => {
   const unready = { ready: false };
   const unproven = statusWith({ fw3: { proof: { ...freshProof, state: 'pending' } } });
   expect(survivalOf(statusWith())).toMatchObject({ tone: 'good', value: '100 % would survive' });
-  expect(survivalOf(unproven).value).toBe('not proven');
+  expect(survivalOf(unproven).value).toBe('not protected');
   expect(survivalOf(statusWith({ fw2: unready, fw3: unready })).value).toBe('at risk');
   expect(survivalOf(statusWith({}, { coverage: null })).value).toBe('unknown');
   expect(survivalOf(statusWith({}, { trial: true })).value).toBe('in a trial');

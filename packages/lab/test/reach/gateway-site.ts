@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { keepalivedConfig } from '@raftwall/keepalived';
@@ -81,6 +82,30 @@ export const withPublicVip = (conf: string) =>
     `interface eth1\n  virtual_routes {\n    0.0.0.0/0 via ${plan.hostB}\n  }`,
   );
 
+/** An `edit` that gives the sync group two scripts. */
+export function notifying(onMaster: string, onBackup = 'true') {
+  return (conf: string, directory: string) => {
+    const scripts = { master: onMaster, backup: onBackup };
+    const lines = Object.entries(scripts).map(([state, text]) => {
+      writeFileSync(`${directory}/../${state}.sh`, `${text}\n`);
+      return `notify_${state} "/bin/sh ${directory}/../${state}.sh"`;
+    });
+    return conf.replace('vrrp_sync_group G1 {', `$&\n${lines.join('\n')}`);
+  };
+}
+
+export const vxlan = (local: string, other: string, address: string) => [
+  `link add vx0 up address 02:00:00:00:01:0${address.at(-1)} type vxlan id 7 dstport 4789 local ${local} remote ${other}`,
+  `address add ${address}/24 dev vx0`,
+];
+
+export async function addVxlanEnd({ topology: { hostB } }) {
+  await hostB.ip([
+    ...vxlan(plan.hostB, plan.virtualRight, '10.40.0.9'),
+    `route add ${plan.hostA} via 10.40.0.100`,
+  ]);
+}
+
 export const deadWan = (cluster: Cluster, { index }: Firewall) =>
   cluster.topology.setBlocked(index, true, ['right']);
 
@@ -95,8 +120,12 @@ export async function statesOn(firewall: Firewall) {
   return Object.fromEntries(interfaces.map(({ name, state }) => [name, state]));
 }
 
-export async function waitChecked(cluster: Cluster, states = { eth0: 'works', eth1: 'works' }) {
-  await waitGreen(cluster);
+export async function waitChecked(
+  cluster: Cluster,
+  states = { eth0: 'works', eth1: 'works' },
+  waitVerdict = waitGreen,
+) {
+  await waitVerdict(cluster);
   for (const it of cluster.powered) await expect.poll(() => statesOn(it)).toMatchObject(states);
 }
 
@@ -132,11 +161,18 @@ export async function expectCalm(cluster: Cluster, ms: number, work = async () =
 /** The MASTER gets a fault, is named, and loses the traffic without losing a session. */
 export async function expectHandOver(
   cluster: Cluster,
-  { host = plan.hostB, fault = deadWan, withinMs = 5_000, named = /eth0/, states = undefined } = {},
+  {
+    host = plan.hostB,
+    fault = deadWan,
+    withinMs = 5_000,
+    named = /eth0/,
+    states = undefined,
+    waitVerdict = waitGreen,
+  } = {},
 ) {
   const sessions = await cluster.openSessions({ host, sessions: 40 });
   const arrivals = await cluster.keepOpening({ targets: [{ host, port: plan.arrivalsPort }] });
-  await waitChecked(cluster, states);
+  await waitChecked(cluster, states, waitVerdict);
   // The checks learn the hosts from the traffic.
   await sleep(3_000);
   const master = cluster.firewall((await cluster.firewalls[0].raftwall.status()).active);

@@ -1,27 +1,24 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { plan } from '../../src/index.ts';
 import { startBird } from '../../src/routed/routing-daemon.ts';
 import { errorsIn, statusesDuring } from '../support/health-poll.ts';
-import { waitGreen } from '../support/verdict.ts';
+import { waitNoRisk, waitUnproven } from '../support/verdict.ts';
 import { withCluster } from '../support/with-cluster.ts';
-import { addServers, gatewaySite, moveTo, remote, statesOn } from './gateway-site.ts';
+import {
+  addServers,
+  addVxlanEnd,
+  gatewaySite,
+  moveTo,
+  notifying,
+  remote,
+  statesOn,
+  vxlan,
+} from './gateway-site.ts';
 
 const via = `via ${plan.hostB}`;
 const toServer = `${remote.plain}/32`;
-
-/** An `edit` that gives the sync group two scripts. */
-function notifying(onMaster: string, onBackup = 'true') {
-  return (conf: string, directory: string) => {
-    const scripts = { master: onMaster, backup: onBackup };
-    const lines = Object.entries(scripts).map(([state, text]) => {
-      writeFileSync(`${directory}/../${state}.sh`, `${text}\n`);
-      return `notify_${state} "/bin/sh ${directory}/../${state}.sh"`;
-    });
-    return conf.replace('vrrp_sync_group G1 {', `$&\n${lines.join('\n')}`);
-  };
-}
 
 /** A program that keepalived does not know follows the VIP, and runs an `ip` command. */
 function followVip({ firewalls }, add: string, remove: string) {
@@ -46,18 +43,6 @@ async function startBgp({ firewalls, topology, directory }) {
     mkdirSync(it.directory, { recursive: true });
     await startBird(it.namespace, `${it.directory}/bird`, birdConf(plan.virtualRight, own));
   }
-}
-
-const vxlan = (local: string, other: string, address: string) => [
-  `link add vx0 up address 02:00:00:00:01:0${address.at(-1)} type vxlan id 7 dstport 4789 local ${local} remote ${other}`,
-  `address add ${address}/24 dev vx0`,
-];
-
-async function addVxlanEnd({ topology: { hostB } }) {
-  await hostB.ip([
-    ...vxlan(plan.hostB, plan.virtualRight, '10.40.0.9'),
-    `route add ${plan.hostA} via 10.40.0.100`,
-  ]);
 }
 
 const sites = {
@@ -115,7 +100,7 @@ it.each(Object.entries(sites))(
           first.namespace.exec('ip', ['route', 'get', remote.plain]).catch(() => '');
         await expect.poll(routeToServer, { timeout: 20_000 }).toMatch(/dev (eth0|vx0)/);
         const sessions = await cluster.openSessions({ host: remote.plain, sessions: 10 });
-        await waitGreen(cluster);
+        await waitUnproven(cluster);
         const moves = [];
         second.on('virtualAddress', (it) => moves.push(it));
         const sockets = cluster.firewalls.map(({ raftwall }) => raftwall.socket);
@@ -125,7 +110,7 @@ it.each(Object.entries(sites))(
           await first.raftwall.command(['drain']);
           await sessions.assertSurvival(60_000);
           await first.raftwall.command(['undrain']);
-          await waitGreen(cluster);
+          await waitNoRisk(cluster);
           await sleep(8_000);
           await moveTo(cluster, first, sessions);
           await sleep(8_000);

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { firewallAddresses, plan, type Traffic } from '../../src/index.ts';
-import { waitGreen } from '../support/verdict.ts';
+import { waitGreen, waitUnproven } from '../support/verdict.ts';
 import { sharedCluster, withCluster } from '../support/with-cluster.ts';
 import {
   addServers,
@@ -106,7 +106,7 @@ it('an interface with only a VIP, virtual_routes and virtual_rules: untested, si
       const sessions = [];
       for (const [at, host] of [remote.plain, remote.bySource, plan.hostB].entries())
         sessions.push(await cluster.openSessions({ host, echoPort: 7_001 + at, sessions: 5 }));
-      await waitGreen(cluster);
+      await waitUnproven(cluster);
       await expectCalm(cluster, 3_000, async () =>
         expect(await framesFrom(standby, 'eth0')).toEqual([]),
       );
@@ -135,7 +135,7 @@ it('a tunnel that only the MASTER has is untested', () =>
       await hostB.sysctl({ 'net.ipv4.conf.all.rp_filter': 0, 'net.ipv4.conf.vpn0.rp_filter': 0 });
       await hostB.ip(['link set vpn0 address 02:00:00:00:00:01 arp off up']);
       await cluster.openSessions({ host: remote.plain, sessions: 5 });
-      await waitGreen(cluster);
+      await waitUnproven(cluster);
       await expectCalm(cluster, CALM_MS);
       expect(await statesOn(standby)).toMatchObject({ vpn0: 'untested', eth1: 'works' });
     },

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
 import { plan, type Traffic } from '../../src/index.ts';
+import { waitNoRisk, waitUnproven } from '../support/verdict.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 import {
   addServers,
@@ -43,7 +44,7 @@ describe.each([
   });
 
   step('the standby sends nothing, and no incoming packet is lost', async (cluster) => {
-    await waitChecked(cluster, lan);
+    await waitChecked(cluster, lan, waitUnproven);
     const [master, standby] = cluster.firewalls;
     const [frames, pings] = await Promise.all([
       framesFrom(standby, 'eth0', { seconds: 7, filter: '' }),
@@ -66,11 +67,11 @@ describe.each([
     "the traffic leaves the MASTER's dead port, which fails until it is repaired",
     async (cluster) => {
       const [master, standby] = cluster.firewalls;
-      await expectHandOver(cluster, { host: remote.plain, states: lan });
+      await expectHandOver(cluster, { host: remote.plain, states: lan, waitVerdict: waitUnproven });
       await sleep(3_000);
       expect((await statesOn(master)).eth0).toBe('fails');
       await cluster.topology.setBlocked(1, false, ['right']);
-      await waitChecked(cluster, lan);
+      await waitChecked(cluster, lan, waitNoRisk);
       expect(cluster.holder).toBe(standby);
     },
   );

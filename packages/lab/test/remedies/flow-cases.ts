@@ -73,6 +73,10 @@ function asymmetryCase(code: string, provoke: (site: Operators) => Promise<unkno
   };
 }
 
+const secondAddressOfB = '192.168.1.4';
+/** The routing daemon of fw3 has chosen another way to host B. */
+const ownWay = `${plan.hostB} via ${secondAddressOfB} proto bird`;
+
 const sharedSnat = `POSTROUTING -t nat -s 192.168.0.0/28 -j SNAT --to ${plan.virtualRight}`;
 
 /** The replicated table and its filter. */
@@ -97,6 +101,20 @@ export const tableCases: readonly RemedyCase[] = [
     'addresses: [192.0.2.0/24, 192.168.0.0/24]',
   ),
   filterCase('zones: [7]', 'Add the zone', 'zones: [7, 0]'),
+  {
+    name: 'sessions-unproven',
+    cause: async ({ cluster, fw3 }) => {
+      await cluster.topology.hostB.ip([`address add ${secondAddressOfB}/24 dev eth0`]);
+      await fw3.type(`ip route add ${ownWay}`);
+      return await fw3.problem('sessions-unproven');
+    },
+    remedy: /run `(raftwall drill)` on the MASTER/,
+    apply: async (site, drill) => {
+      await site.fw1.type(`${drill} fw3`);
+      await site.expectHealthy();
+      await site.fw3.type(`ip route del ${ownWay}`);
+    },
+  },
   {
     name: 'tables-differ',
     cause: async (site) => {

@@ -4,9 +4,11 @@ import type { Capture } from '../capture/capture.ts';
 import type { Domain } from '../flows/domain.ts';
 import type { FlowView } from '../flows/flow-views.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { UntestedPlace } from '../health/protection.ts';
 import type { FlowClass } from '../views/coverage.ts';
 import { viewFlow } from '../views/flow-view.ts';
 import { isUncounted, type UncountedReason, type UnreplicatedReason } from '../views/reasons.ts';
+import type { UntestedOnPath } from './untested-paths.ts';
 
 /** The open, forwarded flows of one traffic group in its active node's kernel. */
 export interface FlowCounts {
@@ -14,6 +16,14 @@ export interface FlowCounts {
   readonly unreplicated: Readonly<Partial<Record<UnreplicatedReason, number>>>;
   /** The largest first. */
   readonly classes: readonly FlowClass[];
+  /** The replicated flows that use an untested path. Release 0.5.0 does not count them. */
+  readonly onUntestedPaths?: readonly UntestedFlows[];
+}
+
+/** Flows whose paths are untested on the same standbys. The places are those of the first flow. */
+export interface UntestedFlows {
+  readonly flows: number;
+  readonly untested: readonly UntestedPlace[];
 }
 
 /** The classes that a heartbeat and the status name. */
@@ -27,6 +37,7 @@ export interface CensusDependencies {
   readonly capture: Pick<Capture, 'admission' | 'isFull' | 'isDue'>;
   /** Whose flow it is. Of several groups that are active on a node, one also counts the flows of no group. */
   readonly groupOf: (flow: FlowFields) => 'own' | 'none' | 'other';
+  readonly untestedOnPath: () => UntestedOnPath;
 }
 
 /** Why an entry of the active node's kernel is not covered; null if it is. */
@@ -58,12 +69,16 @@ function reasonAgainst(
 /** Counts the entries of one dump. Unreplied flows count only if they are replicated, so a scan or a flood does not change the share. */
 export class Census {
   readonly #dependencies: CensusDependencies;
+  readonly #untestedOnPath: UntestedOnPath;
   #replicated = 0;
+  /** By the standbys. */
+  readonly #onUntestedPaths = new Map<string, { flows: number } & Omit<UntestedFlows, 'flows'>>();
   /** By reason, then by protocol. */
   readonly #classes = new Map<UnreplicatedReason, { flows: number; example: FlowView }[]>();
 
   constructor(dependencies: CensusDependencies) {
     this.#dependencies = dependencies;
+    this.#untestedOnPath = dependencies.untestedOnPath();
   }
 
   count(entry: FlowFields, isInTable: boolean): void {
@@ -71,7 +86,7 @@ export class Census {
     if (!isInTable && ((entry.status & seenReply) === 0 || groupOf(entry) === 'other')) return;
     if (isClosedTcp(entry) || !domain.isForwarded(entry)) return;
     const reason = uncoveredReason(entry, isInTable, this.#dependencies);
-    if (reason === null) this.#replicated += 1;
+    if (reason === null) this.#countReplicated(entry);
     if (reason === null || isUncounted(reason)) return;
     const byProtocol = this.#classes.get(reason) ?? [];
     this.#classes.set(reason, byProtocol);
@@ -85,7 +100,23 @@ export class Census {
     );
     const unreplicated: Partial<Record<UnreplicatedReason, number>> = {};
     for (const { reason, flows } of all) unreplicated[reason] = (unreplicated[reason] ?? 0) + flows;
-    return { replicated: this.#replicated, unreplicated, classes: largest(all) };
+    const onUntestedPaths = [...this.#onUntestedPaths.values()];
+    return {
+      replicated: this.#replicated,
+      unreplicated,
+      classes: largest(all),
+      ...(onUntestedPaths.length > 0 && { onUntestedPaths }),
+    };
+  }
+
+  #countReplicated(entry: FlowFields): void {
+    this.#replicated += 1;
+    const untested = this.#untestedOnPath(entry);
+    if (untested.length === 0) return;
+    const standbys = untested.map(({ member }) => member).join();
+    const alike = this.#onUntestedPaths.get(standbys) ?? { flows: 0, untested };
+    alike.flows += 1;
+    this.#onUntestedPaths.set(standbys, alike);
   }
 }
 

@@ -1,3 +1,4 @@
+import { countSessions, doubtsOf, type SessionFacts } from '../health/protection.ts';
 import type { ClusterState } from '../log/cluster-state.ts';
 import type { AliveCommand } from '../log/command.ts';
 import type { ConsensusStatus } from '../ports.ts';
@@ -30,32 +31,53 @@ export class CoverageBoard {
     if (coverage !== '') this.#reports.set(group, { epoch, json: coverage });
   }
 
-  /** null until an active node has reported counts in its current epoch. */
-  current(status: ConsensusStatus): Coverage | null {
+  /**
+   * null until an active node has reported counts in its current epoch.
+   *
+   * @param isAtRisk The verdict has found a risk for all sessions.
+   */
+  current(status: ConsensusStatus, isAtRisk = false): Coverage | null {
     const groups = this.#state.groups().flatMap(({ name, node, epoch, released }) => {
       const report = this.#reports.get(name);
       if (released || report?.epoch !== epoch) return [];
-      const hasStandby = status.quorum && standbysOf(node, status, this.#state).length > 0;
-      return { ...(JSON.parse(report.json) as FlowCounts), hasStandby };
+      const standbys = status.quorum ? standbysOf(node, status, this.#state) : [];
+      return { ...(JSON.parse(report.json) as FlowCounts), standbys };
     });
     if (groups.length === 0) return null;
-    const total = (count: (group: (typeof groups)[number]) => number): number =>
-      groups.reduce((sum, group) => sum + count(group), 0);
-    const replicated = total((it) => it.replicated);
-    const forwarded =
-      replicated + total((it) => Object.values(it.unreplicated).reduce((a, b) => a + b, 0));
-    const hasStandby = groups.every((it) => it.hasStandby);
-    const surviving = total((it) => (it.hasStandby ? it.replicated : 0));
+    const all = groups.flatMap((it) => sessionClasses(it, it.standbys));
+    const forwarded = sumOf(all.map((it) => it.flows));
+    const hasStandby = groups.every((it) => it.standbys.length > 0);
+    const counts = countSessions(all);
     const byReason = unreplicatedReasons.map((reason) => [
       reason,
-      total((it) => it.unreplicated[reason] ?? 0),
+      sumOf(groups.map((it) => it.unreplicated[reason] ?? 0)),
     ]);
     const classes = largest(groups.flatMap((it) => it.classes));
     return {
-      share: forwarded === 0 ? Number(hasStandby) : surviving / forwarded,
-      ...{ forwarded, replicated, hasStandby },
+      share: forwarded === 0 ? Number(hasStandby) : counts.protected / forwarded,
+      forwarded,
+      replicated: sumOf(groups.map((it) => it.replicated)),
+      hasStandby,
+      sessions: isAtRisk ? countSessions(all.map((it) => ({ ...it, isAtRisk }))) : counts,
+      untested: all.flatMap(doubtsOf),
       unreplicated: Object.fromEntries(byReason),
       classes: classes.map((it) => ({ ...it, ...adviceOn(it.reason, it.example) })),
     };
   }
+}
+
+function sessionClasses(
+  { replicated, unreplicated, onUntestedPaths = [] }: FlowCounts,
+  standbys: readonly string[],
+): (SessionFacts & { readonly flows: number })[] {
+  const plain = { isAtRisk: standbys.length === 0, untested: [], standbys };
+  return [
+    { ...plain, flows: replicated - sumOf(onUntestedPaths.map((it) => it.flows)) },
+    ...onUntestedPaths.map((it) => ({ ...plain, ...it })),
+    { ...plain, flows: sumOf(Object.values(unreplicated)), isAtRisk: true },
+  ];
+}
+
+function sumOf(counts: readonly number[]): number {
+  return counts.reduce((sum, count) => sum + count, 0);
 }

@@ -3,6 +3,7 @@ import { pack, unpack } from 'msgpackr';
 import type { Questions } from '../calls/questions.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
+import type { UntestedPlace } from '../health/protection.ts';
 import type { PathFinding } from '../path-checks/findings.ts';
 import type { KernelView } from '../ports.ts';
 import type { FlowQuery } from '../views/admin-port.ts';
@@ -21,6 +22,8 @@ export interface Matches {
   readonly flows: Uint8Array;
   /** For each listed flow: why it is not replicated, or null. */
   readonly reasons: readonly (LossReason | null)[];
+  /** For each listed flow, as the coverage counts it. Release 0.5.0 sends none. */
+  readonly untested?: readonly (readonly UntestedPlace[])[];
   /** Release 0.5.0 refuses the filter `endpoints` without it. */
   readonly knowsEndpoints: true;
 }
@@ -72,29 +75,50 @@ export function findingsIn(answer: Uint8Array, flows: number): FindingsOnPath[] 
   return byFlow.map((positions) => positions?.flatMap((at) => findings[at] ?? []) ?? null);
 }
 
-/** The order is: forwarded flows that are not replicated, replicated ones, unreplied ones, the firewall's own flows. */
+interface Match {
+  readonly flow: FlowRecord;
+  readonly reason: LossReason | null;
+  readonly untested: readonly UntestedPlace[];
+}
+
+const ownRank = 4;
+
+/** The order is: forwarded flows that are not replicated, those on untested paths, other replicated ones, unreplied ones, the firewall's own flows. */
 export async function matchKernel(
   query: FlowQuery & { readonly limit: number },
   groups: readonly CensusDependencies[],
   { kernel, table }: Pick<ExplainAnswersDependencies, 'kernel' | 'table'>,
 ): Promise<Matches> {
   const isSelected = compileQuery(query);
-  const ranks: { flow: FlowRecord; reason: LossReason | null }[][] = [[], [], [], []];
+  const ranks: Match[][] = [[], [], [], [], []];
+  const judges = groups.map((group) => ({ group, untestedOnPath: group.untestedOnPath() }));
   let count = 0;
   const take = (entry: FlowFields): void => {
-    const group = groups.find(({ groupOf }) => groupOf(entry) !== 'other');
-    if (group === undefined) return;
+    const judge = judges.find(({ group }) => group.groupOf(entry) !== 'other');
+    if (judge === undefined) return;
+    const { group, untestedOnPath } = judge;
     count += 1;
     const isInTable = group.domain.contains(entry) && table.find(entry) >= 0;
     const reason = uncoveredReason(entry, isInTable, group);
-    const forwardedRank = reason === 'unreplied' ? 2 : Number(reason === null);
-    const rank = ranks[group.domain.isForwarded(entry) ? forwardedRank : 3]!;
-    if (rank.length < query.limit) rank.push({ flow: copyOfFlow(entry), reason });
+    const untested = reason === null ? untestedOnPath(entry) : [];
+    const rank = ranks[group.domain.isForwarded(entry) ? rankOf(reason, untested) : ownRank]!;
+    if (rank.length < query.limit) rank.push({ flow: copyOfFlow(entry), reason, untested });
   };
   await kernel.dump((page) => {
     while (page.next()) if (isSelected(page.entry)) take(page.entry);
   });
   const listed = ranks.flat().slice(0, query.limit);
   const flows = packFlows(listed.map(({ flow }) => flow));
-  return { count, flows, reasons: listed.map(({ reason }) => reason), knowsEndpoints: true };
+  return {
+    count,
+    flows,
+    reasons: listed.map((it) => it.reason),
+    untested: listed.map((it) => it.untested),
+    knowsEndpoints: true,
+  };
+}
+
+function rankOf(reason: Match['reason'], untested: Match['untested']): number {
+  if (reason === null) return untested.length > 0 ? 1 : 2;
+  return reason === 'unreplied' ? 3 : 0;
 }

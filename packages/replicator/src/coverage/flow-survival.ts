@@ -1,5 +1,6 @@
 import { pathProblem } from '../health/facts/path-problem.ts';
 import { risksReplicatedFlows } from '../health/judge/forecast.ts';
+import { doubtsOf, protectionOf, type UntestedPlace } from '../health/protection.ts';
 import { differenceKinds } from '../health/registry/difference-kinds.ts';
 import { plainText } from '../health/report.ts';
 import type { FlowView } from '../views/admin-port.ts';
@@ -15,6 +16,8 @@ export interface FoundFlow {
   readonly isClosed: boolean;
   /** Why the active node does not replicate it. */
   readonly reason: LossReason | null;
+  /** As the active node has counted them. */
+  readonly untested: readonly UntestedPlace[];
   /** Those whose kernels have it. */
   readonly members: readonly string[];
   /** The ready standbys of its active node. */
@@ -25,16 +28,18 @@ export interface FoundFlow {
 
 type Loss = Pick<FlowExplanation, 'reason' | 'cause' | 'remedy'>;
 
-/** A flow survives if it has no reason of its own against that, and the verdict has none. */
+/** Only a protected flow is known to survive. */
 export function survivalOf(found: FoundFlow, health: Health): FlowExplanation {
   const { flow, members } = found;
   const loss = lossOf(found, health);
+  const protection = protectionOf({ ...found, isAtRisk: loss !== null });
   const untested = found.reason === null ? untestedOf(found) : [];
   return {
     flow,
-    survives: loss === null,
+    survives: protection === 'protected',
+    protection,
     members,
-    ...(loss ?? { reason: null, cause: null, remedy: null }),
+    ...(loss ?? lackOfProof(found) ?? { reason: null, cause: null, remedy: null }),
     ...(untested.length > 0 && { untested }),
   };
 }
@@ -53,6 +58,12 @@ function lossOf(found: FoundFlow, health: Health): Loss | null {
   }
   if (reason !== null) return lossBy(reason, flow);
   return health.replicatedFlowsSafe ? null : doubtOf(flow, health);
+}
+
+function lackOfProof(found: FoundFlow): Loss | null {
+  const messages = doubtsOf(found).map(({ message }) => plainText(message));
+  if (messages.length === 0) return null;
+  return lossBy('path-untested', found.flow, { message: messages.join(' ') });
 }
 
 function lossBy(

@@ -1,4 +1,9 @@
 import { Census } from '../coverage/census.ts';
+import {
+  type PathResults,
+  type UntestedOnPath,
+  UntestedPaths,
+} from '../coverage/untested-paths.ts';
 import type { Clock } from '../ports.ts';
 import type { DumpObserver, Truth } from '../resync/scan.ts';
 import type { Input } from '../role/state.ts';
@@ -7,6 +12,7 @@ import type { GroupParts } from './group-parts.ts';
 interface Group {
   readonly gap: number;
   readonly parts: GroupParts;
+  readonly reach: PathResults | null;
   dispatch(input: Input): void;
   settle(): Promise<boolean>;
 }
@@ -19,11 +25,30 @@ export class ActiveDumps {
   readonly #clock: Clock;
   readonly #onCounted: () => void;
   #outdatedUntilMs = Number.NEGATIVE_INFINITY;
+  #untested: UntestedPaths | null = null;
 
   constructor(group: Group, clock: Clock, onCounted: () => void) {
     this.#group = group;
     this.#clock = clock;
     this.#onCounted = onCounted;
+  }
+
+  /** An epoch begins. */
+  restart(): void {
+    const { reach } = this.#group;
+    this.coverage = '';
+    this.#untested = reach && new UntestedPaths(reach);
+  }
+
+  /** Has the flows counted again when a standby's path has become untested, or is proven. */
+  checkPaths(): void {
+    const { state, options, schedule } = this.#group.parts;
+    const others = state.members().flatMap(({ id }) => (id === options.node ? [] : id));
+    if (this.#untested?.check(others, this.#clock.nowMs())) schedule.requestSoon('paths');
+  }
+
+  untestedOnPath(): UntestedOnPath {
+    return this.#untested?.onPath() ?? (() => []);
   }
 
   /** The changes that were captured until now may be outdated, for example by events that were lost. */

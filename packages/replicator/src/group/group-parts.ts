@@ -94,6 +94,7 @@ export interface RolePort extends Pick<TenureContext, 'vipStamps' | 'followsVips
   /** Whether the node is neither MASTER nor active. */
   readonly isBackup: () => boolean;
   readonly activity: Activity;
+  readonly untestedOnPath: CensusDependencies['untestedOnPath'];
   /** A dump of the active node's kernel begins. */
   readonly observeDump: (truth: Truth) => DumpObserver;
 }
@@ -155,6 +156,7 @@ export function makeGroupParts(
       capture,
       domain: context.domain,
       groupOf: (flow) => groupOf(flow, group, options, firewall),
+      untestedOnPath: role.untestedOnPath,
     },
   };
 }

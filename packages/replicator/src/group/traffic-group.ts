@@ -119,6 +119,7 @@ export class TrafficGroup {
       hasGap: () => this.gap !== 0,
       hasLostTraffic: () => this.#hasLostTraffic,
       isReady: () => this.isReady,
+      untestedOnPath: () => this.#dumps.untestedOnPath(),
       observeDump: (truth) => this.#dumps.observe(truth),
     });
     this.parts.reconciler.wasMaster = context.state.activations.mayHaveCarried(name, options.node);
@@ -476,6 +477,7 @@ export class TrafficGroup {
     this.parts.promotion.check();
     this.#revokedExpiry.check();
     this.#revokedHandOver.check();
+    if (isCapturing(this.role)) this.#dumps.checkPaths();
     this.parts.schedule.check(this.activity.state === 'MASTER');
   }
 
@@ -505,7 +507,7 @@ export class TrafficGroup {
       },
       'lease-expired': () => this.#log.onLeaseExpired(),
       'start-capture': ({ epoch }) => {
-        this.#dumps.coverage = '';
+        this.#dumps.restart();
         capture.start(epoch);
       },
       'stop-capture': ({ flushes }) => {

@@ -1,6 +1,6 @@
 import type { Problem } from '../views/health.ts';
 import type { BareStatus } from '../views/status.ts';
-import { listText } from '../wording.ts';
+import { listText, sessionsText } from '../wording.ts';
 import type { LossyMode } from './report.ts';
 
 /** Where the traffic of one group is. */
@@ -109,7 +109,9 @@ export function survivalText(groups: readonly GroupTraffic[], { coverage }: Bare
   const modes = [...new Set(groups.flatMap(({ lossyModes }) => lossyModes))];
   const except =
     modes.length === 0 ? '' : `, except ${listText(modes.map((it) => exceptions[it]))}`;
-  const { forwarded = 0, replicated = 0 } = coverage ?? {};
+  const { forwarded = 0, replicated = 0, sessions } = coverage ?? {};
+  if (sessions?.unproven)
+    return `Not all sessions are known to survive a failure now: ${sessionsText(sessions)}.`;
   if (replicated >= forwarded) return `Sessions would survive a failure now${except}.`;
   // Rounded down, so that it is never 100 %.
   const percent = Math.floor((1000 * replicated) / forwarded) / 10;

@@ -54,6 +54,10 @@ export class ActiveSide {
     this.routes = new ActiveRoutes(node, dependencies, inherited.paths, nowMs);
   }
 
+  get flowClasses(): FlowClasses | null {
+    return this.#classes?.made ?? null;
+  }
+
   dueAtMs(nowMs: number): number {
     if (this.#tables === null) return Number.POSITIVE_INFINITY;
     if (!this.routes.hasNewDispute(nowMs)) return this.#roundAtMs;

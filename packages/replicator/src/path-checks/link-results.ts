@@ -18,10 +18,15 @@ export function linkFinding(
   const isGap = finding?.state === 'fails' ? isTunnel : watch.watches.size === 0;
   if (finding === null || !isGap) return finding;
   const state = stateOfGap(takeovers.ownOrigin(partName.replies(name)), 'program', true);
-  if (state === 'works' && isUp) return null;
+  if (isUp ? state === 'works' : isLinkProven(name, takeovers)) return null;
   if (state === 'fails' || finding.state === 'untested') return finding;
   const message = `${name} of ${layout.node} is untested: the far end of the tunnel replies only to another firewall`;
   return { ...finding, state: 'untested', message };
+}
+
+/** The interface was missing or down before the last takeover too, and traffic then flowed there. */
+export function isLinkProven(name: string, takeovers: Pick<Takeovers, 'ownOrigin'>): boolean {
+  return takeovers.ownOrigin(partName.link(name)) === 'proven';
 }
 
 /** The interfaces without a reply that traffic could prove. */

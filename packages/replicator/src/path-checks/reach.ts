@@ -7,10 +7,25 @@ import { never } from '../role/deadlines.ts';
 import { activeOf, type ReachFacts } from '../role/state.ts';
 import { Alarm, nextBeatMs } from '../tasks.ts';
 import { ActiveSide } from './active-side.ts';
-import { type Compared, distinct, evidenceMs, type PathStatus, statusOf } from './findings.ts';
+import {
+  type Compared,
+  distinct,
+  evidenceMs,
+  type PathFinding,
+  type PathStatus,
+  statusOf,
+} from './findings.ts';
+import type { FlowClasses } from './flow-classes.ts';
 import { FlowFindings } from './flow-findings.ts';
-import { Layout } from './layout.ts';
-import { Hearing, hearingAsActive, linkFinding, linkGaps, versusActive } from './link-results.ts';
+import { Layout, type LinkIdentity } from './layout.ts';
+import {
+  Hearing,
+  hearingAsActive,
+  isLinkProven,
+  linkFinding,
+  linkGaps,
+  versusActive,
+} from './link-results.ts';
 import { type LinkTargets, noTargets, targetsOf, withOwnGateways } from './link-targets.ts';
 import type { LinkWatch } from './link-watch.ts';
 import { MasterFault } from './master-fault.ts';
@@ -107,10 +122,19 @@ export class Reach {
     return (member === this.#node ? this.#summary : this.#peers.all.get(member)?.summary)?.status;
   }
 
-  /** For one request of `explain`. */
-  flowFindings(): FlowFindings {
+  /** For one request of `explain`, or for one count of the coverage. */
+  flowFindings(findings: readonly PathFinding[] = this.#findings): FlowFindings {
     const { network } = this.#dependencies;
-    return new FlowFindings(this.#findings, this.#targets.counterparts.values(), network);
+    return new FlowFindings(findings, this.#targets.counterparts.values(), network);
+  }
+
+  get flowClasses(): FlowClasses | null {
+    return this.#activeSide?.flowClasses ?? null;
+  }
+
+  /** This firewall's name for an interface of another one. */
+  ownLinkName(link: LinkIdentity): string {
+    return (this.#layout.counterpartOf(link) ?? link).name;
   }
 
   /** Call it before the role machine starts, so that it learns of a change of the VRRP state first. */
@@ -280,6 +304,9 @@ export class Reach {
       ...linkGaps(this.#neighbors.links.values()),
     ];
     const role = this.#hasRole ? 'master' : standbyRole;
+    // A drill may give the role back before the next round has read the answers.
+    const unproven = role === 'master' ? [] : this.#takeovers.unprovenLinks(nowMs);
+    if (unproven.length > 0) this.#takeovers.onAnswers(network.answers(unproven));
     this.#takeovers.setRole(role, gaps, nowMs);
     this.#takeovers.advance(nowMs);
     this.#alarm.set(this.#takeovers.dueAtMs);
@@ -399,7 +426,7 @@ export class Reach {
     const links = [...this.#neighbors.links.values()];
     const findings = distinct([
       ...links.flatMap((it) => linkFinding(it, layout, this.#takeovers) ?? []),
-      ...this.#targets.untested,
+      ...this.#targets.untested.filter((it) => !isLinkProven(it.interface, this.#takeovers)),
       ...(this.#activeSide?.routes.findings ?? []),
       ...this.#standbyRoutes.findings,
     ]);

@@ -12,6 +12,7 @@ const reasons: ReadonlyMap<string, string> = new Map([
   ['cleaning', 'to remove stale flows'],
   ['room', 'the kernel has capacity again'],
   ['addresses', 'after an address change'],
+  ['paths', 'after a path check had a new result'],
   ['filter', 'after a filter change'],
   ['emptied', 'after the table was emptied'],
   ['deletes', 'after the active node kept deleted flows'],

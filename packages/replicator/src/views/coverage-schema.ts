@@ -1,6 +1,15 @@
-import { type TNumber, Type } from '@sinclair/typebox';
+import { type TNumber, type TOptional, type TUnsafe, Type } from '@sinclair/typebox';
 import { FlowSchema } from '../flows/flow-schema.ts';
 import { type UnreplicatedReason, unreplicatedReasons } from './reasons.ts';
+import { OneOf } from './schema-parts.ts';
+
+const protections = ['protected', 'unproven', 'unprotected'] as const;
+
+export function ProtectionField(
+  description: string,
+): TOptional<TUnsafe<(typeof protections)[number]>> {
+  return Type.Optional(OneOf(protections, { description }));
+}
 
 const countsByReason = Object.fromEntries(
   unreplicatedReasons.map((reason) => [reason, Type.Number()]),
@@ -9,7 +18,7 @@ const countsByReason = Object.fromEntries(
 export const CoverageSchema = Type.Object({
   share: Type.Number({
     description:
-      'Of the forwarded flows, from 0 to 1. It is 0 while no standby is ready, and else 1 if no flow is forwarded.',
+      'Of the forwarded flows, those that are replicated and use no untested path, from 0 to 1. It is 0 while no standby is ready, and else 1 if no flow is forwarded.',
   }),
   forwarded: Type.Number({
     description:
@@ -19,7 +28,24 @@ export const CoverageSchema = Type.Object({
   hasStandby: Type.Boolean({
     description: 'Every active node has a standby that is reachable and ready.',
   }),
-  unreplicated: Type.Object(countsByReason, { description: 'The other flows, by reason.' }),
+  sessions: Type.Optional(
+    Type.Object(
+      { protected: Type.Number(), unproven: Type.Number(), unprotected: Type.Number() },
+      {
+        description:
+          'The forwarded flows, as `explain` answers for each. All are unprotected while a risk concerns all.',
+      },
+    ),
+  ),
+  untested: Type.Optional(
+    Type.Array(Type.Object({ member: Type.String(), message: Type.String() }), {
+      description:
+        'Examples of the paths that sessions use, and that a ready standby has not tested.',
+    }),
+  ),
+  unreplicated: Type.Object(countsByReason, {
+    description: 'The flows that are not replicated, by reason.',
+  }),
   classes: Type.Array(
     Type.Object({
       reason: Type.Unsafe<UnreplicatedReason>(

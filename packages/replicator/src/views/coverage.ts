@@ -6,6 +6,10 @@ import type { Advice } from './reasons.ts';
 /** How many of the forwarded flows would survive a failover now. The counts are from the active nodes' last resyncs. */
 export type Coverage = ViewOf<typeof CoverageSchema>;
 
+export type SessionCounts = NonNullable<Coverage['sessions']>;
+
+export type Protection = keyof SessionCounts;
+
 /** Flows of one protocol that are not replicated for one reason. */
 export type FlowClass = Omit<Coverage['classes'][number], keyof Advice>;
 

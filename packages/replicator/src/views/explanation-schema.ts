@@ -1,5 +1,6 @@
 import { Type } from '@sinclair/typebox';
 import { FlowSchema } from '../flows/flow-schema.ts';
+import { ProtectionField } from './coverage-schema.ts';
 import type { LossReason } from './reasons.ts';
 import { Nullable } from './schema-parts.ts';
 
@@ -15,8 +16,11 @@ export const ExplanationSchema = Type.Object(
         flow: FlowSchema,
         survives: Type.Boolean({
           description:
-            'It is replicated, in the kernel of every ready standby, and the verdict has no risk for it.',
+            'It is replicated, in the kernel of every ready standby, uses no untested path, and the verdict has no risk for it.',
         }),
+        protection: ProtectionField(
+          'It is `protected` if it survives, and `unproven` if only an untested path stands against that.',
+        ),
         members: Type.Array(Type.String(), {
           description: 'Members that have the flow in their kernel.',
         }),
@@ -37,7 +41,7 @@ export const ExplanationSchema = Type.Object(
         untested: Type.Optional(
           Type.Array(Type.String(), {
             description:
-              'The places on its path that a standby could not test. They do not affect `survives`.',
+              'The places on its path that a standby could not test, as each reports them now.',
           }),
         ),
         reason: Type.Unsafe<LossReason | null>(textOrNull),

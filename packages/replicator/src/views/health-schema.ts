@@ -1,11 +1,12 @@
 import { Type } from '@sinclair/typebox';
+import { ProtectionField } from './coverage-schema.ts';
 import { Nullable, OneOf } from './schema-parts.ts';
 
 /** Of the health and of a verification. */
 export const forecastFields = {
   replicatedFlowsSafe: Type.Boolean({
     description:
-      'The replicated flows would survive a failure now. In a trial: after `raftwall trial accept`.',
+      'The replicated flows would survive a failure now, apart from those that the coverage counts as unproven. In a trial: after `raftwall trial accept`.',
   }),
   trial: Type.Optional(Type.Boolean({ description: 'All reachable firewalls are in a trial.' })),
 };
@@ -61,8 +62,11 @@ export const HealthSchema = Type.Object(
     }),
     sessionsSafe: Type.Boolean({
       description:
-        'Every standby that can take over has a fresh proof, and no problem puts sessions at risk.',
+        'Every standby that can take over has a fresh proof, no problem puts sessions at risk, and no session is unproven.',
     }),
+    protection: ProtectionField(
+      'It is `protected` if sessions are safe, and `unproven` if only unproven sessions stand against that.',
+    ),
     ...forecastFields,
     carriers: Type.Array(Type.String(), {
       description: 'Members that are known to carry traffic.',

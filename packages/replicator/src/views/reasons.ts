@@ -18,7 +18,7 @@ export function isUncounted(reason: string): reason is UncountedReason {
   return (uncountedReasons as readonly string[]).includes(reason);
 }
 
-/** Why a flow would not survive a failover now. */
+/** Why a flow is not known to survive a failover now. */
 export type LossReason =
   | UnreplicatedReason
   | UncountedReason
@@ -27,6 +27,7 @@ export type LossReason =
   | 'closed'
   | 'firewalls-differ'
   | 'path-failed'
+  | 'path-untested'
   | 'at-risk';
 
 /** Whole sentences. */
@@ -34,6 +35,9 @@ export interface Advice {
   readonly cause: string;
   readonly remedy: string;
 }
+
+export const drillRemedy =
+  'While TCP sessions use that path, run `raftwall drill` on the MASTER. With several standbys, name each in turn. A failover that works proves the path too.';
 
 const reloadAll =
   'Use `raftwall config apply`, or edit the file on every firewall, and run `systemctl reload raftwalld`.';
@@ -93,6 +97,10 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'path-failed': () => ({
     cause: 'A firewall cannot forward on the path of the flow.',
     remedy: 'Run `raftwall status` for the interface or the route.',
+  }),
+  'path-untested': () => ({
+    cause: 'The flow is replicated, but a standby has not tested its path.',
+    remedy: drillRemedy,
   }),
   'at-risk': () => ({
     cause: 'The flow is replicated, but it may not be protected.',

@@ -26,6 +26,7 @@ describe('the health', () => {
       expect(health).toEqual({
         ...{ severity: 'ok', carriers: ['fw1'], standbys: ['fw2', 'fw3'], problems: [] },
         sessionsSafe: true,
+        protection: 'protected',
         replicatedFlowsSafe: true,
         summary:
           'fw1 carries the traffic. fw2 and fw3 can take over. Sessions would survive a failure now.',

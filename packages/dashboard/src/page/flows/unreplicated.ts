@@ -12,6 +12,7 @@ const REASONS_OF_REPLICATED: ReadonlySet<FlowExplanation['reason']> = new Set([
   'closed',
   'firewalls-differ',
   'path-failed',
+  'path-untested',
   'at-risk',
 ]);
 

@@ -1,4 +1,4 @@
-import type { Coverage, NodeStatus } from '@raftwall/admin-api/client';
+import { type Coverage, type NodeStatus, sessionsText } from '@raftwall/admin-api/client';
 import { countText, percentText, pluralText } from '../common/format.ts';
 import type { Tone } from '../common/tone.ts';
 
@@ -37,11 +37,21 @@ export function survivalOf({ coverage, health, trial }: NodeStatus): Survival {
   if (!health.replicatedFlowsSafe) {
     return {
       tone: 'warning',
-      value: 'not proven',
+      value: 'not protected',
       notes: [...counts, 'A failover may still lose them.'],
     };
   }
-  const { share } = coverage;
+  const { share, sessions } = coverage;
+  if (sessions?.unproven) {
+    return {
+      tone: 'warning',
+      value: `${countText(sessions.unproven)} unproven`,
+      notes: [
+        `${sessionsText(sessions)}.`,
+        'Run `raftwall drill` on the MASTER to test their path.',
+      ],
+    };
+  }
   const value = `${percentText(share)} would survive`;
   if (share === 1) return { tone: 'good', value, notes: counts };
   return { tone: share === 0 ? worst : 'warning', value, notes: counts };

@@ -3,7 +3,7 @@ import type { BareStatus, MemberStatus } from '../../views/status.ts';
 import { listText } from '../../wording.ts';
 import { unintendedReasons } from '../registry/flow-kinds.ts';
 import { problem, rowOf } from '../registry/problems.ts';
-import type { Report } from '../report.ts';
+import { plainText, type Report } from '../report.ts';
 import type { GroupTraffic } from '../summary.ts';
 import { isInTrial, trialRemedy } from '../trial.ts';
 import { withLinkAsCause } from './hidden-master.ts';
@@ -67,6 +67,7 @@ export function factsOf(status: BareStatus, evidence: Evidence): Facts {
     ...priorityProblems(status),
     ...capacityProblems(status),
     ...coverageProblems(status),
+    ...unprovenProblems(status),
     ...pairAdvice(status),
   ];
   // Halfway out of a trial, the usual remedies would have the operator edit what the next command sets.
@@ -176,6 +177,15 @@ function capacityProblems({ flows, flowsMax }: BareStatus): Problem[] {
   if (flows <= tableShareMax * flowsMax) return [];
   const code = flows >= flowsMax ? 'table-full' : 'table-nearly-full';
   return [problem(code, null, `The table has ${flows} of at most ${flowsMax} flows.`)];
+}
+
+function unprovenProblems({ coverage }: BareStatus): Problem[] {
+  const { forwarded, sessions, untested = [] } = coverage ?? {};
+  if (!sessions?.unproven) return [];
+  const places = new Set(untested.map(({ message }) => plainText(message)));
+  const peers = [...new Set(untested.map(({ member }) => member))];
+  const text = `An untested path carries ${sessions.unproven} of ${forwarded} forwarded flows.`;
+  return [problem('sessions-unproven', null, [text, ...places].join(' '), { peers })];
 }
 
 function coverageProblems({ coverage }: BareStatus): Problem[] {

@@ -29,7 +29,7 @@ export class OwnPlans {
     nowMs: number,
   ): void {
     const isUp = witness || trial ? quorum : ready;
-    const isWell = health.sessionsSafe && health.planned === undefined;
+    const isWell = health.protection !== 'unprotected' && health.planned === undefined;
     this.#hasStarted ||= isUp && (isWell || nowMs - this.#startedAtMs >= firstProofMs);
     this.#wasMember ||= quorum && members.some(({ id }) => id === node);
   }

@@ -1,6 +1,7 @@
 import type { Health, PlannedChange, Problem } from '../../views/health.ts';
 import type { BareStatus } from '../../views/status.ts';
 import { type Evidence, type Facts, factsOf } from '../facts/cluster-facts.ts';
+import { protectionOf } from '../protection.ts';
 import { rowOf } from '../registry/problems.ts';
 import { outageTexts, summaryOf } from '../summary.ts';
 import { trialSummary } from '../trial.ts';
@@ -46,7 +47,8 @@ export function judge(memory: HealthMemory, facts: Facts, nowMs: number): Judgem
     shownPlans.map((plan) => viewPlan(plan, status, nowMs)),
   );
   // A change that has gone well must not excuse the next fault.
-  const unfinished = plans.filter((it) => it.isReported || isShown(it) || !health.sessionsSafe);
+  const isAtRisk = health.protection === 'unprotected';
+  const unfinished = plans.filter((it) => it.isReported || isShown(it) || isAtRisk);
   return { memory: { tracks: [...present, ...unresolved], plans: unfinished }, health };
 }
 
@@ -81,16 +83,20 @@ function healthFrom(
     ),
   ];
   const risk = riskOf(traffic.groups, status, facts.problems);
+  const standbys = [...new Set(traffic.shown.flatMap((it) => it.standbys))];
+  const untested = status.coverage?.untested ?? [];
+  const protection = protectionOf({ isAtRisk: risk !== null, untested, standbys });
   const summary =
     trialSummary(status, traffic.carriers) ??
     summaryOf(traffic.shown, status, risk, traffic.isRouted ? traffic.carriers : []);
   return {
     severity: problems[0]?.severity ?? 'ok',
     summary: [summary, ...outageTexts(errors, traffic.carriers)].join(' '),
-    sessionsSafe: risk === null,
+    sessionsSafe: protection === 'protected',
+    protection,
     ...forecastOf(facts),
     carriers: traffic.carriers,
-    standbys: [...new Set(traffic.shown.flatMap(({ standbys }) => standbys))],
+    standbys,
     problems,
     ...(planned.length > 0 && { planned }),
     ...(advice.length > 0 && { advice }),

@@ -1,5 +1,5 @@
 import type { ProofReason } from '../../proof/proof-messages.ts';
-import type { UnreplicatedReason } from '../../views/reasons.ts';
+import { drillRemedy, type UnreplicatedReason } from '../../views/reasons.ts';
 import { momentMs, type ProblemKind } from './problem-kind.ts';
 import { allowAsymmetry } from './shared-remedies.ts';
 
@@ -86,6 +86,20 @@ export const flowKinds = {
     risksSessions: false,
     check: 'coverage.flows',
     localCheck: 'coverage.flows',
+  },
+  'sessions-unproven': {
+    severity: 'warning',
+    title: 'Some sessions are unproven',
+    isSelfExplanatory: true,
+    cause:
+      'They are replicated, but a standby cannot test their path before it takes over. For example, only the MASTER has an address, a route or a tunnel there.',
+    remedy: drillRemedy,
+    needsQuorum: true,
+    isUnlogged: true,
+    showAfterMs: 5_000,
+    risksSessions: false,
+    check: 'coverage.unproven',
+    localCheck: 'coverage.unproven',
   },
   'table-nearly-full': {
     severity: 'warning',

@@ -72,7 +72,7 @@ export class Explainer {
   #explainAlone({ count, flows, reasons }: Matches): Explanation {
     const { node, members, health } = this.#status();
     const { state } = this.#node.dependencies;
-    const alone = { members: [node], standbys: [], paths: new Map() };
+    const alone = { members: [node], standbys: [], untested: [], paths: new Map() };
     return {
       matched: count,
       flows: unpackFlows(flows).map((flow, at) =>
@@ -92,8 +92,12 @@ export class Explainer {
     const { members } = consensus.status();
     const matches = await this.#match(query);
     const listed = matches
-      .flatMap(({ active, flows, reasons }) =>
-        unpackFlows(flows).map((flow, at) => ({ active, flow, reason: reasons[at] ?? null })),
+      .flatMap(({ active, flows, reasons, untested }) =>
+        unpackFlows(flows).map((flow, at) => ({
+          active,
+          flow,
+          judged: { reason: reasons[at] ?? null, untested: untested?.[at] ?? [] },
+        })),
       )
       .slice(0, query.limit);
     const firewalls = members.filter(({ id }) => !isWitness(state.member(id)));
@@ -106,12 +110,12 @@ export class Explainer {
     const status = consensus.status();
     const { routed: isRouted, health } = this.#status();
     const findings = [...has].map(([id, it]) => ({ id, byFlow: findingsIn(it, listed.length) }));
-    const flows = listed.map(({ active, flow, reason }, at) => {
+    const flows = listed.map(({ active, flow, judged }, at) => {
       const holders = asked.filter((id) => has.get(id)?.[at]);
       const seenBy = (id: string): number => has.get(id)![at]! >> 1;
       const standbys = standbysOf(active, status, state);
       const paths = new Map(findings.map(({ id, byFlow }) => [id, byFlow[at] ?? null]));
-      const found = { ...factsOf(flow, active), reason, members: holders, standbys, paths };
+      const found = { ...factsOf(flow, active), ...judged, members: holders, standbys, paths };
       const it = survivalOf(found, health);
       const steered = this.#node.parts.firewall?.context?.steering()?.ownerOf(flow);
       return isRouted ? { ...it, ...steered, path: pathOf(holders, seenBy) } : it;

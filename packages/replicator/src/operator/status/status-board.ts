@@ -253,7 +253,10 @@ export class StatusBoard {
   }
 
   #withHealth({ status, own }: Reading, health: Health): NodeStatus {
-    const { members, coverage, quorum, ready, witness } = status;
+    const { members, quorum, ready, witness } = status;
+    const coverage = health.replicatedFlowsSafe
+      ? status.coverage
+      : this.#node.coverage.current(this.#node.parts.consensus.status(), true);
     const lacksStandby =
       coverage &&
       (health.standbys.length === 0 || health.problems.some(({ code }) => code === 'no-standby'));
@@ -262,7 +265,7 @@ export class StatusBoard {
       ...status,
       health,
       routed: forwardingStandbys(status).length > 0 || Boolean(status.steering ?? own.asymmetric),
-      ...(lacksStandby ? { coverage: { ...coverage, share: 0, hasStandby: false } } : {}),
+      coverage: lacksStandby ? { ...coverage, share: 0, hasStandby: false } : coverage,
       ...(waitsForQuorum ? { notReadyReason: quorumText(members) } : {}),
     };
   }
