@@ -9,6 +9,7 @@ import type {
   FailoverManager,
   Kernel,
   LocalDisk,
+  ProxySockets,
   ReadinessSink,
   ReplyQueue,
   RouteSink,
@@ -50,6 +51,7 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly disk?: LocalDisk;
   /** Called once for each traffic group. Without it, interfaces and routes are not checked. */
   readonly openNetwork?: (group: string) => { network: Network; store: TakeoverStore };
+  readonly proxySockets?: ProxySockets;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   /** All that keepalived.conf has, as far as it is known. */

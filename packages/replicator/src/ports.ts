@@ -123,6 +123,13 @@ export interface KernelView extends KernelTable, Pick<Kernel, 'hurry' | 'caughtU
   order(reason: number, flows: readonly FlowFields[]): Promise<Int32Array>;
 }
 
+/** The sockets of a transparent proxy on this firewall. Their conntrack entries look like those of forwarded flows. */
+export interface ProxySockets {
+  /** Reads them again. It never rejects. */
+  refresh(): Promise<void>;
+  has(flow: FlowFields): boolean;
+}
+
 /** A packet that the kernel holds. */
 export interface HeldReply {
   readonly id: number;

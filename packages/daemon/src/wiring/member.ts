@@ -5,10 +5,12 @@ import type { MemberComparison } from '../health/compare/member-comparison.ts';
 import { readFirewallFacts, readWitnessFacts } from '../health/members/host-facts.ts';
 import type { Host } from '../host/host.ts';
 import { programOf } from '../kernel/port-owner.ts';
+import { HostProxySockets } from '../kernel/proxy-sockets.ts';
 import { replicatorOptions, witnessOptions } from '../part-options.ts';
 import { additionsReader } from '../path-checks/additions.ts';
 import { HostNetwork } from '../path-checks/host-network.ts';
 import { openTakeoverStore } from '../path-checks/takeover-store.ts';
+import { ruleSearch, transparentProxyRule } from '../rules/rule-search.ts';
 import type { SharedState } from '../settings/shared-state.ts';
 import { VERSION } from '../version.ts';
 import type { Storage } from './storage.ts';
@@ -43,6 +45,7 @@ export function makeReplicator(
     kernelIncarnation(),
     VERSION,
   );
+  const hasProxyRule = ruleSearch(host.ruleset, transparentProxyRule);
   const replicator: Replicator = new Replicator(options, storage.applied.index, {
     disk,
     kernel: host.kernel,
@@ -62,6 +65,10 @@ export function makeReplicator(
         additionsReader(wiring.config(), group, host.vrrp),
       ),
       store: openTakeoverStore(wiring.config().node.dataDir, group, wiring.logger),
+    }),
+    proxySockets: new HostProxySockets({
+      mayHaveProxy: () => hasProxyRule() ?? true,
+      logger: wiring.logger,
     }),
     portsOf: (group) => host.vrrp.portsOf(group),
     clock: wiring.clock,

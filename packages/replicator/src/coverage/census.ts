@@ -1,16 +1,21 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import type { Capture } from '../capture/capture.ts';
-import type { Domain } from '../flows/domain.ts';
 import type { FlowView } from '../flows/flow-views.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { UntestedPlace } from '../health/protection.ts';
 import type { FlowClass } from '../views/coverage.ts';
 import { viewFlow } from '../views/flow-view.ts';
 import { isUncounted, type UncountedReason, type UnreplicatedReason } from '../views/reasons.ts';
+import {
+  isSession,
+  type LocalPrograms,
+  operatorConnectionsMax,
+  programReason,
+} from './local-programs.ts';
 import type { UntestedOnPath } from './untested-paths.ts';
 
-/** The open, forwarded flows of one traffic group in its active node's kernel. */
+/** The open sessions of one traffic group in its active node's kernel. */
 export interface FlowCounts {
   readonly replicated: number;
   readonly unreplicated: Readonly<Partial<Record<UnreplicatedReason, number>>>;
@@ -31,9 +36,8 @@ const classesMax = 8;
 
 const { seenReply } = ConntrackStatus;
 
-export interface CensusDependencies {
+export interface CensusDependencies extends LocalPrograms {
   readonly node: string;
-  readonly domain: Domain;
   readonly capture: Pick<Capture, 'admission' | 'isFull' | 'isDue'>;
   /** Whose flow it is. Of several groups that are active on a node, one also counts the flows of no group. */
   readonly groupOf: (flow: FlowFields) => 'own' | 'none' | 'other';
@@ -46,8 +50,15 @@ export function uncoveredReason(
   isInTable: boolean,
   dependencies: CensusDependencies,
 ): UnreplicatedReason | UncountedReason | null {
+  const { domain, capture } = dependencies;
+  const program = programReason(entry, dependencies);
+  if (program !== null)
+    return capture.admission.rules.of(entry).mode === 'none' ? 'mode-none' : program;
   const reason = isInTable ? null : reasonAgainst(entry, dependencies);
-  return reason ?? (dependencies.domain.hasNatToPartialVip(entry) ? 'vip-missing' : null);
+  if (reason !== null) return reason;
+  // A program on the firewall has opened it from a VIP.
+  if (!domain.isForwarded(entry)) return 'ends-on-vip';
+  return domain.hasNatToPartialVip(entry) ? 'vip-missing' : null;
 }
 
 /** Why the active node does not replicate an entry of its kernel that the table lacks; null if it is on its way into the table. */
@@ -82,9 +93,9 @@ export class Census {
   }
 
   count(entry: FlowFields, isInTable: boolean): void {
-    const { domain, groupOf, node } = this.#dependencies;
+    const { groupOf, node } = this.#dependencies;
     if (!isInTable && ((entry.status & seenReply) === 0 || groupOf(entry) === 'other')) return;
-    if (isClosedTcp(entry) || !domain.isForwarded(entry)) return;
+    if (isClosedTcp(entry) || !isSession(entry, this.#dependencies)) return;
     const reason = uncoveredReason(entry, isInTable, this.#dependencies);
     if (reason === null) this.#countReplicated(entry);
     if (reason === null || isUncounted(reason)) return;
@@ -95,9 +106,9 @@ export class Census {
   }
 
   counts(): FlowCounts {
-    const all = [...this.#classes].flatMap(([reason, byProtocol]) =>
-      byProtocol.flatMap((flowClass) => ({ reason, ...flowClass })),
-    );
+    const all = [...this.#classes]
+      .flatMap(([reason, byProtocol]) => byProtocol.flatMap((it) => ({ reason, ...it })))
+      .filter(({ reason, flows }) => reason !== 'ends-on-vip' || flows > operatorConnectionsMax);
     const unreplicated: Partial<Record<UnreplicatedReason, number>> = {};
     for (const { reason, flows } of all) unreplicated[reason] = (unreplicated[reason] ?? 0) + flows;
     const onUntestedPaths = [...this.#onUntestedPaths.values()];

@@ -10,6 +10,7 @@ import type { FlowQuery } from '../views/admin-port.ts';
 import { compileQuery } from '../views/flow-view.ts';
 import type { LossReason } from '../views/reasons.ts';
 import { type CensusDependencies, uncoveredReason } from './census.ts';
+import { isSession } from './local-programs.ts';
 
 /** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has: a byte for each, with bit 0 and above it the bits of `Seen`. `SentFindings` follow. */
 export const ExplainTopic = { match: 'match', has: 'has' } as const;
@@ -101,9 +102,10 @@ export async function matchKernel(
     const isInTable = group.domain.contains(entry) && table.find(entry) >= 0;
     const reason = uncoveredReason(entry, isInTable, group);
     const untested = reason === null ? untestedOnPath(entry) : [];
-    const rank = ranks[group.domain.isForwarded(entry) ? rankOf(reason, untested) : ownRank]!;
+    const rank = ranks[isSession(entry, group) ? rankOf(reason, untested) : ownRank]!;
     if (rank.length < query.limit) rank.push({ flow: copyOfFlow(entry), reason, untested });
   };
+  await groups[0]?.proxySockets?.refresh();
   await kernel.dump((page) => {
     while (page.next()) if (isSelected(page.entry)) take(page.entry);
   });

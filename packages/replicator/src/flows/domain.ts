@@ -51,6 +51,7 @@ export class Domain {
   #exclusive = new PrefixSet();
   #exclusiveElsewhere = new PrefixSet();
   #local = new PrefixSet();
+  #vips = new PrefixSet();
   /** The addresses that may exclude a flow. Most flows have none. */
   #named = new PrefixSet();
   #partialVips: PrefixSet | null = null;
@@ -105,6 +106,7 @@ export class Domain {
     this.#exclusive = new PrefixSet([...peerAddresses, ...fixed]);
     this.#exclusiveElsewhere = new PrefixSet(without(fixed, local));
     this.#local = new PrefixSet([...neverForwarded, ...virtualAddresses, ...local]);
+    this.#vips = new PrefixSet(virtualAddresses);
     this.#collectNamed();
     const [known, was, is] = [new Set(before?.all), new Set(before?.exclusive), new Set(exclusive)];
     const isNew = (address: string): boolean => !known.has(address) && all.includes(address);
@@ -164,6 +166,22 @@ export class Domain {
   /** Whether the flow passes through this firewall, and neither starts nor ends on it. */
   isForwarded(flow: FlowFields): boolean {
     return !hasEndpoint(flow, this.#local);
+  }
+
+  /** Whether NAT has turned another host's flow to a third one into a flow to this firewall. */
+  isRedirected(flow: FlowFields): boolean {
+    return this.#isFromClient(flow) && !this.#local.has(flow.family, flow.originalDestination);
+  }
+
+  /** Whether another host's flow to a VIP ends on this firewall. */
+  isServedOnVip(flow: FlowFields): boolean {
+    return this.#isFromClient(flow) && this.#vips.has(flow.family, flow.originalDestination);
+  }
+
+  #isFromClient({ family, originalSource, replySource }: FlowFields): boolean {
+    const isFirewall =
+      this.#local.has(family, originalSource) || this.#firewalls.has(family, originalSource);
+    return !isFirewall && this.#local.has(family, replySource);
   }
 
   /** Whether the flow is of this group and has NAT to an address that stays on another firewall. Its replies cannot come here. */

@@ -155,6 +155,7 @@ export function makeGroupParts(
       node,
       capture,
       domain: context.domain,
+      proxySockets: firewall.proxySockets,
       groupOf: (flow) => groupOf(flow, group, options, firewall),
       untestedOnPath: role.untestedOnPath,
     },

@@ -3,6 +3,7 @@ import type { CaptureParts } from '../capture/capture.ts';
 import type { Role } from '../data-thread/planner/plan-facts.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { ProxySockets } from '../ports.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
 import { UnseenPackets } from '../relay/unseen-packets.ts';
 import { readEvents, type Turns } from '../tasks.ts';
@@ -32,6 +33,7 @@ interface Context extends CaptureParts {
   readonly rounds: Turns;
   readonly expectations: ExpectationComparison;
   readonly forwarders: Forwarders;
+  readonly proxySockets?: ProxySockets;
   /** Called when a scan begins. */
   readonly observe: (truth: Truth) => DumpObserver | null;
 }
@@ -145,6 +147,7 @@ export class Reconciler {
 
   async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
     const { clock, kernel, applier, room, dataThread, observe, publish, dispatch } = this.#context;
+    const { capture, proxySockets } = this.#context;
     const [startMs, losses, refused] = [clock.nowMs(), this.losses, room.refused];
     applier.timeouts.ofKernel = kernel.timeouts();
     if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#extensions = 'all';
@@ -165,6 +168,7 @@ export class Reconciler {
     try {
       publish();
       if (applier.mode !== 'active') dataThread.watch(true);
+      if (observer !== null && capture.running && proxySockets) await proxySockets.refresh();
       // The data thread may have closed or young connections to report.
       await readEvents(kernel, clock);
       // A row that is being written would look like a difference.

@@ -22,7 +22,7 @@ export const CoverageSchema = Type.Object({
   }),
   forwarded: Type.Number({
     description:
-      'Open flows that pass through an active node. Unreplied flows count only if they are replicated.',
+      'Open flows that pass through an active node, or that a proxy or a service on a VIP takes there. Unreplied flows count only if they are replicated.',
   }),
   replicated: Type.Number(),
   hasStandby: Type.Boolean({

@@ -7,7 +7,9 @@ export type UnreplicatedReason =
   | 'no-group'
   | 'table-full'
   | 'not-admitted'
-  | 'vip-missing';
+  | 'vip-missing'
+  | 'proxied'
+  | 'ends-on-vip';
 
 const uncountedReasons = ['unreplied', 'mode-none', 'mode-delayed'] as const;
 
@@ -39,6 +41,9 @@ export interface Advice {
 export const drillRemedy =
   'While TCP sessions use that path, run `raftwall drill` on the MASTER. With several standbys, name each in turn. A failover that works proves the path too.';
 
+const programRemedy =
+  'Run the program on another host, and use DNAT or a route to it. If its clients may reconnect after a failover, give their port the mode none in replication.rules.';
+
 const reloadAll =
   'Use `raftwall config apply`, or edit the file on every firewall, and run `systemctl reload raftwalld`.';
 
@@ -46,7 +51,7 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'ends-on-firewall': () => ({
     cause: "The flow starts or ends at a firewall's own address.",
     remedy:
-      "None is needed for the firewall's own traffic, such as Raft and VRRP. Give a service a virtual IP, and list it in cluster.virtualAddresses.",
+      "None is needed for the firewall's own traffic, such as Raft and VRRP. Run a service on another host, if its connections must survive.",
   }),
   'nat-to-firewall': (flow) => ({
     cause: `The flow has NAT to ${natAddresses(flow).join(' or ')}, an address that only one firewall has.`,
@@ -89,6 +94,14 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
   'vip-missing': (flow) => ({
     cause: `The flow has NAT to ${natAddresses(flow).join(' or ')}, a VIP that is missing in another firewall's keepalived.conf.`,
     remedy: 'List the same VIPs in keepalived.conf on all firewalls, and reload keepalived.',
+  }),
+  proxied: () => ({
+    cause: "A proxy on the firewall has taken the flow, and the proxy's socket cannot move.",
+    remedy: programRemedy,
+  }),
+  'ends-on-vip': () => ({
+    cause: "The flow starts or ends at a program on a VIP, and the program's socket cannot move.",
+    remedy: programRemedy,
   }),
   'firewalls-differ': () => ({
     cause: 'The flow is replicated, but a standby may not forward it.',
@@ -143,6 +156,7 @@ export const unreplicatedReasons: readonly UnreplicatedReason[] = [
   ...(['ends-on-firewall', 'nat-to-firewall', 'protocol', 'ignored-address'] as const),
   ...(['ignored-endpoint', 'address-not-selected', 'zone-not-selected'] as const),
   ...(['no-group', 'table-full', 'not-admitted', 'vip-missing'] as const),
+  ...(['proxied', 'ends-on-vip'] as const),
 ];
 
 function natAddresses({ original, reply }: FlowView): readonly string[] {

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { parseAddress } from '../../src/flows/address.ts';
 import { problem } from '../../src/health/registry/problems.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import type { FlowQuery } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
-import { flowOf, Status } from '../support/flows.ts';
+import { type FlowSpec, flowOf, Status } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
 const adminOf = (node: FakeNode) =>
@@ -111,6 +112,60 @@ describe('coverage', () => {
       ...{ forwarded: 3, replicated: 2 },
       unreplicated: { 'no-group': 1 },
     });
+  });
+});
+
+describe('M5: programs on the firewall', () => {
+  const [own, vip] = ['192.168.0.10', '192.168.0.100'];
+  const udp = { protocol: 17 };
+
+  function toFirewall(spec: FlowSpec) {
+    const flow = flowOf(spec);
+    flow.replySource.set(parseAddress(own).bytes);
+    return flow;
+  }
+
+  it.each([
+    ['REDIRECT', 1, (sport) => toFirewall({ sport, dport: 80 }), 'proxied', 1],
+    ['a redirected stream', 1, (sport) => toFirewall({ sport, dport: 443, ...udp }), 'proxied', 1],
+    ['redirected DNS', 9, (sport) => toFirewall({ sport, dport: 53, ...udp }), 'proxied', 0],
+    ['a service on a VIP', 7, (sport) => flowOf({ sport, dst: vip, dport: 443 }), 'ends-on-vip', 7],
+    ['DNAT of a VIP', 7, (sport) => toFirewall({ sport, dst: vip, dport: 443 }), 'ends-on-vip', 7],
+    ['a browser on a VIP', 6, (sport) => flowOf({ sport, dst: vip, dport: 443 }), 'ends-on-vip', 0],
+    ['ssh to a VIP', 9, (sport) => flowOf({ sport, dst: vip }), 'ends-on-vip', 0],
+    [
+      'a tunnel to a VIP',
+      9,
+      (sport) => flowOf({ sport, dst: vip, dport: 500, ...udp }),
+      'ends-on-vip',
+      0,
+    ],
+    [
+      'a download from a VIP',
+      9,
+      (sport) => flowOf({ sport, src: vip, dport: 443 }),
+      'ends-on-vip',
+      0,
+    ],
+    [
+      'an own address',
+      9,
+      (sport) => flowOf({ sport, dst: own, dport: 443 }),
+      'ends-on-firewall',
+      0,
+    ],
+  ])('%s, %i flows', async (_, flows, flowFrom, reason, unprotected) => {
+    const { cluster, fw1, fw2 } = await watchedCluster();
+    fw1.node.kernel.born(flowOf({ sport: 100 }));
+    for (let sport = 1; sport <= flows; sport += 1) fw1.node.kernel.born(flowFrom(sport));
+    await cluster.clock.advance(11_000);
+    expect(fw2.admin.status()).toMatchObject({
+      health: { sessionsSafe: unprotected === 0, severity: unprotected === 0 ? 'ok' : 'error' },
+      coverage: { sessions: { protected: 1, unproven: 0, unprotected } },
+    });
+    expect((await answer(cluster, fw2.admin.explain({ sport: 1 }))).flows).toMatchObject([
+      { survives: false, protection: 'unprotected', reason },
+    ]);
   });
 });
 

@@ -9,6 +9,8 @@ export const unintendedReasons: readonly UnreplicatedReason[] = [
   'no-group',
   'table-full',
   'vip-missing',
+  'proxied',
+  'ends-on-vip',
 ];
 
 const syncRemedies = {
@@ -76,7 +78,7 @@ export const flowKinds = {
     severity: 'warning',
     title: 'Some flows are not replicated',
     cause:
-      'They depend on an address of one firewall, or capture.filter excludes them. Excluded flows raise no alert.',
+      'They depend on an address or a program of one firewall, or capture.filter excludes them. Excluded flows raise no alert.',
     remedy:
       'Use a VIP for NAT, and widen capture.filter if these flows should survive. `raftwall explain` gives the reason for each flow.',
     isUnlogged: true,
