@@ -52,6 +52,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   /** Called once for each traffic group. Without it, interfaces and routes are not checked. */
   readonly openNetwork?: (group: string) => { network: Network; store: TakeoverStore };
   readonly proxySockets?: ProxySockets;
+  /** Whether a rule gives flows a timeout policy. */
+  readonly hasTimeoutPolicies?: () => boolean;
   readonly portsOf: (group: string) => GroupPorts;
   readonly addresses: AddressSource;
   /** All that keepalived.conf has, as far as it is known. */

@@ -2,6 +2,7 @@ import type { RulesetTexts } from './ruleset-digest.ts';
 
 /** It gives a packet to a local socket without NAT. */
 export const transparentProxyRule = /\btproxy\b|\bsocket transparent\b|-j TPROXY\b|-m socket\b/;
+export const timeoutPolicyRule = /\bct timeout set\b|-j CT\b.* --timeout /m;
 
 /** @returns whether the present rules match the pattern; null until they are listed. Each listing is searched once. */
 export function ruleSearch(

@@ -10,7 +10,7 @@ import { replicatorOptions, witnessOptions } from '../part-options.ts';
 import { additionsReader } from '../path-checks/additions.ts';
 import { HostNetwork } from '../path-checks/host-network.ts';
 import { openTakeoverStore } from '../path-checks/takeover-store.ts';
-import { ruleSearch, transparentProxyRule } from '../rules/rule-search.ts';
+import { ruleSearch, timeoutPolicyRule, transparentProxyRule } from '../rules/rule-search.ts';
 import type { SharedState } from '../settings/shared-state.ts';
 import { VERSION } from '../version.ts';
 import type { Storage } from './storage.ts';
@@ -46,6 +46,7 @@ export function makeReplicator(
     VERSION,
   );
   const hasProxyRule = ruleSearch(host.ruleset, transparentProxyRule);
+  const hasPolicyRule = ruleSearch(host.ruleset, timeoutPolicyRule);
   const replicator: Replicator = new Replicator(options, storage.applied.index, {
     disk,
     kernel: host.kernel,
@@ -70,6 +71,7 @@ export function makeReplicator(
       mayHaveProxy: () => hasProxyRule() ?? true,
       logger: wiring.logger,
     }),
+    hasTimeoutPolicies: () => hasPolicyRule() ?? false,
     portsOf: (group) => host.vrrp.portsOf(group),
     clock: wiring.clock,
     logger: wiring.logger,

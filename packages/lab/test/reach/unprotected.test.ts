@@ -64,3 +64,23 @@ it.concurrent('M5: sessions of TPROXY, of REDIRECT and of a socket on the VIP ar
         ]);
     },
   ));
+
+const policyRules = `table ip policies {
+  ct timeout long { protocol tcp; l3proto ip; policy = { established: 86400 }; }
+  ct timeout short { protocol tcp; l3proto ip; policy = { established: 60 }; }
+  chain assign { type filter hook prerouting priority -199;
+    tcp dport 7001 ct timeout set "long"; tcp dport 7002 ct timeout set "short"; }
+}`;
+
+it.concurrent('M6: sessions whose timeout policy is longer than the default are unprotected', () =>
+  withCluster(
+    { firewalls: 2, sysctls: { 'net.netfilter.nf_conntrack_tcp_timeout_established': 600 } },
+    async (cluster) => {
+      await cluster.openSessions({ sessions: 5 });
+      await cluster.openSessions({ sessions: 5, echoPort: 7_002 });
+      await waitGreen(cluster);
+      await cluster.openSessions({ sessions: 11, echoPort: 7_001, intervalMs: 5_000 });
+      await expectUnprotected(cluster, { 'timeout-policy': 11 });
+    },
+    (cluster) => loadRules(cluster, policyRules),
+  ));

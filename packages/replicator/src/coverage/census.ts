@@ -42,6 +42,8 @@ export interface CensusDependencies extends LocalPrograms {
   /** Whose flow it is. Of several groups that are active on a node, one also counts the flows of no group. */
   readonly groupOf: (flow: FlowFields) => 'own' | 'none' | 'other';
   readonly untestedOnPath: () => UntestedOnPath;
+  /** The kernel attaches a timeout policy only to an entry that a packet creates, so no copy has it. */
+  readonly hasLongerPolicy: (entry: FlowFields) => boolean;
 }
 
 /** Why an entry of the active node's kernel is not covered; null if it is. */
@@ -58,7 +60,8 @@ export function uncoveredReason(
   if (reason !== null) return reason;
   // A program on the firewall has opened it from a VIP.
   if (!domain.isForwarded(entry)) return 'ends-on-vip';
-  return domain.hasNatToPartialVip(entry) ? 'vip-missing' : null;
+  if (domain.hasNatToPartialVip(entry)) return 'vip-missing';
+  return dependencies.hasLongerPolicy(entry) ? 'timeout-policy' : null;
 }
 
 /** Why the active node does not replicate an entry of its kernel that the table lacks; null if it is on its way into the table. */

@@ -158,6 +158,9 @@ export function makeGroupParts(
       proxySockets: firewall.proxySockets,
       groupOf: (flow) => groupOf(flow, group, options, firewall),
       untestedOnPath: role.untestedOnPath,
+      // Without a policy, the operator has only just lowered the default.
+      hasLongerPolicy: (entry) =>
+        applier.timeouts.exceedsDefault(entry) && firewall.hasTimeoutPolicies?.() === true,
     },
   };
 }

@@ -167,6 +167,16 @@ export class EntryTimeouts {
     );
   }
 
+  /** Whether packets have given the entry more time than its protocol's default. A helper does that on any firewall. */
+  exceedsDefault(entry: FlowFields): boolean {
+    if (!isTimed(entry) || entry.attributes & FlowAttribute.helper) return false;
+    const { tcpEstablishedSeconds, udpStreamSeconds } = this.ofKernel;
+    if (entry.protocol === Protocol.udp) return entry.timeoutSeconds > udpStreamSeconds;
+    return (
+      isOpenTcp(entry) && hasTrackedPackets(entry) && entry.timeoutSeconds > tcpEstablishedSeconds
+    );
+  }
+
   /** Whether an entry other than established TCP has as much left as an extension always has. */
   isExtended(entry: FlowFields): boolean {
     return !isEstablishedTcp(entry) && entry.timeoutSeconds > 0.4 * this.#lengthOf(entry);

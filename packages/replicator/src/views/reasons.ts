@@ -9,7 +9,8 @@ export type UnreplicatedReason =
   | 'not-admitted'
   | 'vip-missing'
   | 'proxied'
-  | 'ends-on-vip';
+  | 'ends-on-vip'
+  | 'timeout-policy';
 
 const uncountedReasons = ['unreplied', 'mode-none', 'mode-delayed'] as const;
 
@@ -103,6 +104,12 @@ const advice: Readonly<Record<LossReason, (flow: FlowView) => Advice>> = {
     cause: "The flow starts or ends at a program on a VIP, and the program's socket cannot move.",
     remedy: programRemedy,
   }),
+  'timeout-policy': () => ({
+    cause:
+      'A rule gives the flow a longer timeout than the default. Its copy cannot have that policy, so after a failover it expires early if it is idle.',
+    remedy:
+      'Make the long timeout the default on all firewalls, with the net.netfilter.nf_conntrack_* sysctls. Use policies only for shorter timeouts.',
+  }),
   'firewalls-differ': () => ({
     cause: 'The flow is replicated, but a standby may not forward it.',
     remedy: 'Run `raftwall status` for the differences between the firewalls.',
@@ -156,7 +163,7 @@ export const unreplicatedReasons: readonly UnreplicatedReason[] = [
   ...(['ends-on-firewall', 'nat-to-firewall', 'protocol', 'ignored-address'] as const),
   ...(['ignored-endpoint', 'address-not-selected', 'zone-not-selected'] as const),
   ...(['no-group', 'table-full', 'not-admitted', 'vip-missing'] as const),
-  ...(['proxied', 'ends-on-vip'] as const),
+  ...(['proxied', 'ends-on-vip', 'timeout-policy'] as const),
 ];
 
 function natAddresses({ original, reply }: FlowView): readonly string[] {

@@ -49,6 +49,25 @@ describe('K14 holds of established TCP with a timeout of 40 s', () => {
   const short = new EntryTimeouts({ ...applierDefaults, tcpEstablishedSeconds: 40 });
   const copy = flowOf({ timeoutSeconds: 500 });
 
+  it('M6: only packets and no helper have given an entry more than the default', () => {
+    const used = (spec) => {
+      const flow = flowOf(spec);
+      flow.tcpFlagsOriginal |= ConntrackTcpFlag.maxAckSet;
+      return flow;
+    };
+    const long = { timeoutSeconds: 3_600 };
+    const longer = [used(long), flowOf({ ...long, protocol: 17 })];
+    const others = [
+      copy,
+      used({ timeoutSeconds: 40 }),
+      used({ ...long, state: 5 }),
+      used({ ...long, helper: 'sip' }),
+      flowOf({ protocol: 17, timeoutSeconds: applierDefaults.udpStreamSeconds }),
+      offloaded(17),
+    ];
+    expect([...longer, ...others].filter((it) => short.exceedsDefault(it))).toEqual(longer);
+  });
+
   it('are not confused with a timeout policy', () => {
     const used = flowOf({ timeoutSeconds: 500 });
     used.tcpFlagsOriginal |= ConntrackTcpFlag.maxAckSet;

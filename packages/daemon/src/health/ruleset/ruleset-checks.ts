@@ -1,5 +1,6 @@
 import type { HealthCode } from '@raftwall/replicator';
 import { withoutOwnTables } from '../../config/table-names.ts';
+import { timeoutPolicyRule } from '../../rules/rule-search.ts';
 import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
 import { type Finding, failed, ok, orOk } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
@@ -39,7 +40,7 @@ const unmovable: readonly Unmovable[] = [
   {
     code: 'state-not-replicated',
     reason: 'timeout-policy',
-    pattern: /\bct timeout set\b|-j CT\b.* --timeout /m,
+    pattern: timeoutPolicyRule,
     name: 'a timeout policy',
     meaning:
       'the kernel cannot attach it to a replicated flow. After a failover its flows have the default timeouts, and quiet ones may expire',

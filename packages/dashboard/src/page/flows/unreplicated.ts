@@ -7,6 +7,7 @@ export const EXPLAINED_MAX = 250;
 const REASONS_OF_REPLICATED: ReadonlySet<FlowExplanation['reason']> = new Set([
   null,
   'vip-missing',
+  'timeout-policy',
   'no-standby',
   'not-on-standby',
   'closed',

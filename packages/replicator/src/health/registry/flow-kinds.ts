@@ -11,6 +11,7 @@ export const unintendedReasons: readonly UnreplicatedReason[] = [
   'vip-missing',
   'proxied',
   'ends-on-vip',
+  'timeout-policy',
 ];
 
 const syncRemedies = {
@@ -78,7 +79,7 @@ export const flowKinds = {
     severity: 'warning',
     title: 'Some flows are not replicated',
     cause:
-      'They depend on an address or a program of one firewall, or capture.filter excludes them. Excluded flows raise no alert.',
+      'They depend on an address, a program or a timeout policy of one firewall, or capture.filter excludes them. Excluded flows raise no alert.',
     remedy:
       'Use a VIP for NAT, and widen capture.filter if these flows should survive. `raftwall explain` gives the reason for each flow.',
     isUnlogged: true,
