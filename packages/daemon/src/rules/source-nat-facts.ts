@@ -24,10 +24,15 @@ const protocolNames: Readonly<Record<Family, Record<NatProtocol, readonly string
   6: { tcp: ['tcp', '6'], udp: ['udp', '17'], icmp: ['ipv6-icmp', 'icmpv6', '58'] },
 };
 
-/** The host fact with this firewall's SNAT and masquerade rules. A rule that it cannot tell from a dead one counts as live. */
+/**
+ * The host fact with this firewall's SNAT and masquerade rules. A rule that it cannot tell from a dead one counts as live.
+ *
+ * @param shown Rewrites the text of a rule.
+ */
 export function sourceNatFacts(
   { nft, saved }: RulesetTexts,
   interfaces: Interfaces,
+  shown: (text: string) => string = (it) => it,
 ): Readonly<Record<string, string>> {
   const ofIptables = Object.entries(saved).flatMap(([tool, text]) => {
     const family = tool.startsWith('ip6') ? 6 : 4;
@@ -65,7 +70,8 @@ export function sourceNatFacts(
         );
     }
   }
-  return { [SOURCE_NAT_FACT]: JSON.stringify({ rules, omitted } satisfies SourceNat) };
+  const nat: SourceNat = { rules: rules.map((it) => ({ ...it, text: shown(it.text) })), omitted };
+  return { [SOURCE_NAT_FACT]: JSON.stringify(nat) };
 }
 
 function givenOut(

@@ -1,8 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { controlProblems } from '../../src/health/compare/control-differences.ts';
 import { forwardedOf } from '../../src/health/compare/forwarded-views.ts';
+import { namingOf, withOwnNames } from '../../src/health/compare/interface-matching.ts';
+import { InterfaceNames } from '../../src/health/compare/interface-names.ts';
 import { listingOf } from '../../src/health/compare/listing.ts';
 import { ListingDifferences } from '../../src/health/compare/listing-differences.ts';
+import { wildcardsOf } from '../../src/health/compare/naming-watch.ts';
 import { Normalizer } from '../../src/health/compare/normalizer.ts';
 import { decodeProfile, emptyProfile, type Links } from '../../src/health/compare/profile.ts';
 import { usedSets } from '../../src/health/compare/set-lines.ts';
@@ -21,6 +24,10 @@ export interface Firewall extends RulesetTexts {
   readonly ignore?: readonly string[];
   readonly isDirector?: boolean;
   readonly lacksViews?: boolean;
+  /** By interface: its networks and VIPs. They replace the default interfaces. */
+  readonly places?: Links['networks'];
+  /** As release 0.5.0 does. */
+  readonly keepsNames?: boolean;
 }
 
 export const listed = (script: string): string =>
@@ -39,11 +46,22 @@ export function firewallAfter(script: string): Firewall {
 /** Every set has other elements on each firewall. */
 export async function problemsOf(...firewalls: readonly Firewall[]) {
   const documents = new Map<string, string>();
+  const naming = namingOf(
+    firewalls.map((it, at) => ({
+      id: `fw${at + 1}`,
+      isFixed: it.keepsNames ?? false,
+      places: it.places ?? {},
+      wildcards: wildcardsOf(it),
+    })),
+  );
   const profileOf = async (firewall: Firewall, at: number, peers: readonly Links[]) => {
     const { ignore = [], withVips = [], isDirector = false } = firewall;
-    const normalizer = new Normalizer({ addresses: ['192.0.2.11'], ignore });
-    const tables = await inSlices(tablesOf(firewall, []));
-    const networks = { eth0: '192.0.2.0/24', eth1: '10.1.0.0/16', ...firewall.networks };
+    const names = new InterfaceNames(firewall.keepsNames ? undefined : naming, `fw${at + 1}`);
+    const normalizer = new Normalizer({ addresses: ['192.0.2.11'], ignore }, names);
+    const tables = await inSlices(names.tables(await inSlices(tablesOf(firewall, []))));
+    const networks = names.byInterface(
+      firewall.places ?? { eth0: '192.0.2.0/24', eth1: '10.1.0.0/16', ...firewall.networks },
+    );
     const own = await inSlices(
       forwardedOf({ tables, normalizer, withVips, isDirector }, networks, peers, firewall.bridges),
     );
@@ -72,7 +90,8 @@ export async function problemsOf(...firewalls: readonly Firewall[]) {
   const profiles = await round((await round([])).flatMap((it) => it.forwarded?.links ?? []));
   const differences = new ListingDifferences(async (_, digest) => documents.get(digest) ?? null);
   const byId = new Map(profiles.map((it, at) => [`fw${at + 1}`, it]));
-  return [...controlProblems(byId), ...(await differences.problems(byId))];
+  const found = [...controlProblems(byId), ...(await differences.problems(byId))];
+  return found.map((it) => withOwnNames(it, naming));
 }
 
 export async function worst(...firewalls: readonly Firewall[]): Promise<string | undefined> {

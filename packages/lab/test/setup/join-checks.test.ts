@@ -69,7 +69,7 @@ it('after --no-start, a firewall with another interface name waits, and one besi
     const moves = vipChanges(cluster);
     await fw2.raftwall('join', await fw1.token(), ...fw2.own, '--no-start');
     await fw2.systemctl('start', 'raftwalld');
-    await expectReason(fw2, /until its checks pass.*lan on fw2/);
+    await expectReason(fw2, /until its checks pass.*On fw2, .*eth1 stands for lan/);
     await fw2.systemctl('start', 'keepalived');
     await fw3.raftwall('join', await fw1.token(), ...fw3.own);
     expect(moves).toEqual([]);

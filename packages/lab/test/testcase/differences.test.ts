@@ -194,7 +194,7 @@ scenario('equal rules do not fit a standby whose interface has another name', as
     await fw2.keepalived.reload();
   };
   await rename('eth1', 'lan0');
-  await expectProblems(cluster, 'for eth1 on fw1 and fw3; 0 for lan0 on fw2.');
+  await expectProblems(cluster, 'rules-differ: ', 'On fw2, eth1 stands for lan0');
   await rename('lan0', 'eth1');
   await expectProblems(cluster);
 });

@@ -1,10 +1,9 @@
-import { listLinks } from '@raftwall/netlink/internal';
+import type { listLinks } from '@raftwall/netlink/internal';
 import { canonicalPrefix } from '../../config/ip.ts';
 import type { Links, Texts } from './profile.ts';
 
 /** `Links.bridges` of this firewall. */
-export function readContainerBridges(): Texts {
-  const links = listLinks();
+export function containerBridgesOf(links: ReturnType<typeof listLinks>): Texts {
   const withUplink = new Set(
     links.filter(({ kind }) => kind !== 'veth').map((it) => it.masterIndex),
   );

@@ -1,6 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
+import type { VirtualAddress } from '@raftwall/keepalived/conf';
 import { hasRouted } from '@raftwall/netlink';
 import { tablesOf } from '../../rules/rule-lines.ts';
 import type { RulesetWatch } from '../../rules/ruleset-watch.ts';
@@ -11,8 +13,10 @@ import type { JoinedVrrp } from '../../vrrp/vrrp.ts';
 import { wholeView } from './forwarded-views.ts';
 import { ForwardedWatch } from './forwarded-watch.ts';
 import { loadedHelpers } from './helper-modules.ts';
+import type { NamedFirewall } from './interface-matching.ts';
 import { type Listing, listingOf } from './listing.ts';
-import type { Normalizer } from './normalizer.ts';
+import { NamingWatch } from './naming-watch.ts';
+import { Normalizer } from './normalizer.ts';
 import type { Forwarded, Links, Profile, Texts } from './profile.ts';
 import { usedSets } from './set-lines.ts';
 import { SETS_MAX, SetWatch } from './set-watch.ts';
@@ -29,6 +33,8 @@ export interface FirewallSources {
 export interface PeerNeeds {
   readonly links: readonly Links[];
   readonly needsProtocols: boolean;
+  /** This member's id, and the other firewalls that are reachable. */
+  readonly naming?: { readonly id: string; readonly peers: readonly NamedFirewall[] };
 }
 
 /** The kernel walks its whole table of sockets. */
@@ -43,11 +49,14 @@ function hasVirtualServers(): boolean {
 
 /** Keeps the part of the profile current that a witness lacks. */
 export class FirewallProfile {
+  /** The one that the profile was made with. */
+  normalizer: Normalizer = new Normalizer({ addresses: [], ignore: [] });
   readonly #sources: FirewallSources;
   readonly #onChange: () => void;
   readonly #sysctls = new SysctlReader();
   readonly #pace = new PollPace();
   readonly #forwarded = new ForwardedWatch();
+  readonly #naming = new NamingWatch();
   readonly #sets: SetWatch;
   /** A large set takes seconds, so nothing but an operator waits for it. */
   readonly #checkSets = coalesced(() => this.#runSetCheck());
@@ -88,12 +97,13 @@ export class FirewallProfile {
       this.#sets.lacksAny(needed ?? []) ? `the rules use more than ${SETS_MAX} sets` : null,
     ];
     return {
-      values: Object.fromEntries(this.#values),
+      values: this.normalizer.interfaces.sysctls(this.#values),
       tables: tables && Object.fromEntries([...tables].map(([name, it]) => [name, it.digest])),
       sets: Object.fromEntries(
         sets.flatMap(({ used, listing }) => (listing ? [[used.name, listing.digest]] : [])),
       ),
       forwarded,
+      ...(this.#tables && { naming: this.#naming.current }),
       isChanging: this.#isChanging,
       isListing: lacksRules || lacksSet,
       blocklists: sets.filter(({ used }) => used.isBlocklist).map(({ used }) => used.name),
@@ -106,11 +116,9 @@ export class FirewallProfile {
     };
   }
 
-  /** The interfaces with VIPs of an IP version. */
+  /** The interfaces with VIPs of an IP version, under the names of the comparison. */
   devices(version: 4 | 6): readonly string[] {
-    const vips = (this.#sources.vrrp.vips() ?? []).filter(
-      ({ address }) => isIP(address) === version,
-    );
+    const vips = this.#vips().filter(({ address }) => isIP(address) === version);
     return [...new Set(vips.flatMap(({ device }) => device ?? []))];
   }
 
@@ -129,25 +137,21 @@ export class FirewallProfile {
     isUrgent: boolean,
     needs: PeerNeeds = { links: [], needsProtocols: false },
   ): Promise<void> {
-    const { ruleset, vrrp } = this.#sources;
+    const { ruleset } = this.#sources;
     if (isUrgent) await ruleset.refresh();
     if (isUrgent || this.#pace.isDue) this.#readValues(isUrgent);
     if (needs.needsProtocols) await this.#readProtocols(isUrgent);
-    const inputs = [ruleset.texts, ruleset.error, normalizer, vrrp.vips(), this.#isDirector];
-    const isNew = inputs.some((it, at) => it !== this.#inputs[at]);
-    if (isNew) {
-      await this.#readTables(normalizer, needs.links);
-      this.#inputs = inputs;
-      this.#routesDueMs = 0;
-      this.#onChange();
-    }
+    const isNew = await this.#followInputs(normalizer, needs, isUrgent);
     // Rules that never stop changing are compared after each listing.
     const isChanging = !isNew && ruleset.isChanging();
     if (isChanging !== this.#isChanging) this.#onChange();
     this.#isChanging = isChanging;
     // Interfaces and sets change together with the rules.
     const when = isUrgent ? 'now' : isChanging ? 'later' : 'paced';
-    if (await this.#forwarded.check(needs.links, when)) this.#onChange();
+    if (await this.#forwarded.check(needs.links, when)) {
+      await this.#followInputs(normalizer, needs, true);
+      this.#onChange();
+    }
     if (when === 'later') return;
     this.#isUrgent ||= isUrgent;
     const checked = this.#checkSets();
@@ -157,6 +161,36 @@ export class FirewallProfile {
   async stop(): Promise<void> {
     await this.#sets.stop(this.#checkSets);
     this.#sysctls.close();
+  }
+
+  #vips(): VirtualAddress[] {
+    const { interfaces } = this.normalizer;
+    const vips = this.#sources.vrrp.vips() ?? [];
+    return vips.map((it) => ({ ...it, device: it.device && interfaces.of(it.device) }));
+  }
+
+  /** @returns whether the tables had to be made again */
+  async #followInputs(base: Normalizer, needs: PeerNeeds, readsLinks: boolean): Promise<boolean> {
+    const { ruleset, vrrp } = this.#sources;
+    const inputs = [base, ruleset.texts, ruleset.error, vrrp.vips(), this.#isDirector];
+    const hasNewInput = inputs.some((it, at) => it !== this.#inputs[at]);
+    if (ruleset.texts !== null && (hasNewInput || readsLinks)) {
+      const before = this.#naming.current;
+      this.#naming.read(vrrp.vips() ?? [], ruleset.texts);
+      if (!isDeepStrictEqual(before, this.#naming.current)) this.#onChange();
+    }
+    if (needs.naming) this.#naming.match(needs.naming.id, needs.naming.peers);
+    const { names } = this.#naming;
+    const hasNewNames = names !== this.normalizer.interfaces;
+    if (!hasNewInput && !hasNewNames) return false;
+    if (hasNewNames || base !== this.#inputs[0]) this.normalizer = base.withInterfaces(names);
+    // After a failure, the next check makes them again.
+    this.#inputs = [];
+    await this.#readTables(this.normalizer, needs.links);
+    this.#inputs = inputs;
+    this.#routesDueMs = 0;
+    this.#onChange();
+    return true;
   }
 
   #forwardedWithMemberSets(): Forwarded | null {
@@ -212,14 +246,15 @@ export class FirewallProfile {
     const { texts } = this.#sources.ruleset;
     if (texts === null) return;
     const vips = this.current.vips ?? [];
-    const all = await inSlices(tablesOf(texts, vips));
+    const { interfaces } = normalizer;
+    const all = await inSlices(interfaces.tables(await inSlices(tablesOf(texts, vips))));
     const tables = new Map([...all].filter(([name]) => !normalizer.ignores(name)));
     const listings = new Map<string, Listing>();
     for (const [name, lines] of tables) {
       listings.set(name, await inSlices(listingOf(lines, (it) => normalizer.line(it))));
     }
     const sets = await inSlices(usedSets(tables));
-    this.#interfaces = await inSlices(vipInterfaces(tables, this.#sources.vrrp.vips() ?? []));
+    this.#interfaces = await inSlices(vipInterfaces(tables, this.#vips()));
     const withVips = [...this.devices(4), ...this.devices(6)];
     await this.#forwarded.onRules(
       { tables, normalizer, withVips, isDirector: this.#isDirector },
@@ -229,6 +264,6 @@ export class FirewallProfile {
     sets.sort((a, b) => Number(needed.has(b.name)) - Number(needed.has(a.name)));
     this.#sets.watch(sets, normalizer);
     this.#tables = listings;
-    this.#nat = sourceNatFacts(texts, networkInterfaces());
+    this.#nat = sourceNatFacts(texts, networkInterfaces(), (it) => interfaces.line(it));
   }
 }

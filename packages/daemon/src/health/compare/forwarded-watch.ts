@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { listLinks } from '@raftwall/netlink/internal';
 import { inSlices, PollPace } from '../../runtime/pacing.ts';
 import { readNetworks } from './absent-interfaces.ts';
-import { readContainerBridges } from './container-bridges.ts';
+import { containerBridgesOf } from './container-bridges.ts';
 import { forwardedOf, neededViews, type OwnForwarded, type Rules } from './forwarded-views.ts';
 import type { Links, Texts } from './profile.ts';
 
@@ -17,7 +18,7 @@ export class ForwardedWatch {
 
   async onRules(rules: Rules, peers: readonly Links[]): Promise<void> {
     this.#rules = rules;
-    this.#polled = readNetworks();
+    this.#polled = this.#readNetworks();
     await this.#make(this.#withBridges(this.#polled), peers);
   }
 
@@ -25,7 +26,7 @@ export class ForwardedWatch {
   async check(peers: readonly Links[], when: 'now' | 'paced' | 'later'): Promise<boolean> {
     if (this.current === null) return false;
     const { links: before, views } = this.current.forwarded;
-    const polled = when === 'now' ? readNetworks() : when === 'paced' ? this.#poll() : null;
+    const polled = when === 'now' ? this.#readNetworks() : when === 'paced' ? this.#poll() : null;
     const links =
       polled && !isDeepStrictEqual(polled, before.networks)
         ? { ...before, ...this.#withBridges(polled) }
@@ -43,14 +44,19 @@ export class ForwardedWatch {
   #poll(): Texts | null {
     if (!this.#pace.isDue) return null;
     const [before, startMs] = [this.#polled, performance.now()];
-    this.#polled = readNetworks();
+    this.#polled = this.#readNetworks();
     this.#pace.ran(startMs);
     const previous = this.current!.forwarded.links.networks;
     return isDeepStrictEqual(before, previous) ? null : this.#polled;
   }
 
+  #readNetworks(): Texts {
+    return this.#rules!.normalizer.interfaces.byInterface(readNetworks());
+  }
+
   #withBridges(networks: Texts): Interfaces {
-    return { networks, bridges: readContainerBridges() };
+    const { interfaces } = this.#rules!.normalizer;
+    return { networks, bridges: interfaces.byInterface(containerBridgesOf(listLinks())) };
   }
 
   async #make({ networks, bridges }: Interfaces, peers: readonly Links[]): Promise<void> {

@@ -10,6 +10,8 @@ import type { FirewallSources, PeerNeeds } from './firewall-profile.ts';
 import { haveMutualViews } from './forwarded-views.ts';
 import { forwardingLack } from './forwarding.ts';
 import { firewallsToCompare, incomplete } from './incomplete.ts';
+import { haveNaming, namedFirewalls, namingOf, withOwnNames } from './interface-matching.ts';
+import type { Naming } from './interface-names.ts';
 import { ListingDifferences } from './listing-differences.ts';
 import { type Gateway, gatewaysOf } from './nat-clients.ts';
 import { natPortProblems } from './nat-ports.ts';
@@ -137,7 +139,9 @@ export class MemberComparison implements Comparison {
       [status.node, this.#own.profile],
     ]);
     if (!this.digest || [...profiles.values()].some((it) => it.isListing)) return null;
-    return await this.#differences(profiles, status, this.#pairListings);
+    const naming = namingOf(namedFirewalls(new Map([...this.#present(), ...profiles])));
+    if (!haveNaming(profiles, naming)) return null;
+    return await this.#differences(profiles, naming, status, this.#pairListings);
   }
 
   async stop(): Promise<void> {
@@ -156,7 +160,7 @@ export class MemberComparison implements Comparison {
         this.#dependencies.config(),
         this.#intended(),
         urgent.own,
-        this.#peerNeeds(),
+        this.#peerNeeds(status),
       );
       await this.#compare(status);
     } catch (error) {
@@ -165,12 +169,18 @@ export class MemberComparison implements Comparison {
     }
   }
 
-  #peerNeeds(): PeerNeeds {
-    const known = [...this.#peers.known];
-    const present = known.filter(([id]) => this.#announced.get(id)).map(([, it]) => it.profile);
+  /** The other members that are reachable. */
+  #present(): Profiles {
+    const present = [...this.#peers.known].filter(([id]) => this.#announced.get(id));
+    return new Map(present.map(([id, it]) => [id, it.profile]));
+  }
+
+  #peerNeeds({ node }: NodeStatus): PeerNeeds {
+    const [known, present] = [[...this.#peers.known], this.#present()];
     return {
       links: known.flatMap(([, it]) => it.profile.forwarded?.links ?? []),
-      needsProtocols: controlAccessDiffers([this.#own.profile, ...present]),
+      needsProtocols: controlAccessDiffers([this.#own.profile, ...present.values()]),
+      naming: { id: node, peers: namedFirewalls(present) },
     };
   }
 
@@ -181,9 +191,7 @@ export class MemberComparison implements Comparison {
       for (const it of addresses)
         if (!floating?.includes(it)) owners.set(it, (owners.get(it) ?? 0) + 1);
     }
-    const ofPeers = [...this.#peers.known].flatMap(([id, it]) =>
-      this.#announced.get(id) ? it.profile.ignore : [],
-    );
+    const ofPeers = [...this.#present().values()].flatMap((it) => it.ignore);
     return {
       addresses: [...owners.keys()].filter((it) => owners.get(it) === 1).sort(),
       names: member.dependencies.state
@@ -216,8 +224,9 @@ export class MemberComparison implements Comparison {
     );
     this.#lastActive = active ?? this.#lastActive;
     this.#informFirewall(profiles);
+    const naming = namingOf(namedFirewalls(profiles));
     const found = [
-      ...(await this.#differences(profiles, status, this.#listings)),
+      ...(await this.#differences(profiles, naming, status, this.#listings)),
       ...clockProblems([
         { id: node, minMs: clockMs, maxMs: clockMs },
         ...peers.map(([, it]) => it.clock),
@@ -228,6 +237,7 @@ export class MemberComparison implements Comparison {
     ];
     const isComparable =
       peers.every(([, it]) => it.profile.basis === profile.basis) &&
+      haveNaming(profiles, naming) &&
       (await inSlices(haveMutualViews(profiles)));
     const isFinal = this.#result.update(found, profiles, isComparable);
     this.#inputs = isFinal && this.#listings.isComplete ? inputs : '';
@@ -235,6 +245,7 @@ export class MemberComparison implements Comparison {
 
   async #differences(
     profiles: Profiles,
+    naming: Naming,
     status: NodeStatus,
     listings: ListingDifferences,
   ): Promise<Problem[]> {
@@ -245,7 +256,7 @@ export class MemberComparison implements Comparison {
       ...(await listings.problems(profiles)),
       ...controlProblems(profiles),
       ...this.#natProblems(profiles, status),
-    ];
+    ].map((it) => withOwnNames(it, naming));
   }
 
   /** Null if one firewall assigns all NAT ports towards a host, as with steering. */
@@ -259,13 +270,11 @@ export class MemberComparison implements Comparison {
   /** A firewall that cannot forward stays not ready when the others fail, so their last profiles count. */
   #informFirewall(profiles: Profiles): void {
     const others = [...this.#peers.known.values()].map((it) => it.profile);
+    const { profile, firewall } = this.#own;
+    const active = this.#peers.known.get(this.#lastActive)?.profile;
+    const lack = forwardingLack(profile, others, firewall?.devices(4) ?? [], active);
     this.#dependencies.member.parts.firewall?.onComparison(
-      forwardingLack(
-        this.#own.profile,
-        others,
-        this.#own.firewall?.devices(4) ?? [],
-        this.#peers.known.get(this.#lastActive)?.profile,
-      ),
+      lack && (firewall?.normalizer.interfaces.ownSysctl(lack) ?? lack),
       partialVips(profiles),
     );
   }

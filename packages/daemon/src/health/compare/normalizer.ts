@@ -1,4 +1,5 @@
 import { sourceNatPorts } from '../../rules/ruleset-digest.ts';
+import { InterfaceNames } from './interface-names.ts';
 
 /** The intended differences. All members derive the same ones. */
 export interface Intended {
@@ -21,6 +22,9 @@ const remark = /(?<=\b(?:comment|prefix) )(?:"[^"]*"|[^\s-]\S*)/g;
 
 /** Removes the intended differences from lines. */
 export class Normalizer {
+  /** The lines that it gets have these names already. */
+  readonly interfaces: InterfaceNames;
+  readonly #intended: Intended;
   readonly #addresses: ReadonlySet<string>;
   readonly #names: readonly RegExp[];
   /** The parts of each text between its wildcards. They are searched one by one, which needs no backtracking. */
@@ -28,7 +32,10 @@ export class Normalizer {
 
   readonly #sets: readonly string[];
 
-  constructor({ addresses, names = [], sets = [], ignore }: Intended) {
+  constructor(intended: Intended, interfaces: InterfaceNames = new InterfaceNames()) {
+    const { addresses, names = [], sets = [], ignore } = intended;
+    this.interfaces = interfaces;
+    this.#intended = intended;
     this.#sets = sets;
     this.#names = names
       .toSorted((a, b) => b.length - a.length)
@@ -44,20 +51,18 @@ export class Normalizer {
     );
   }
 
+  withInterfaces(interfaces: InterfaceNames): Normalizer {
+    return new Normalizer(this.#intended, interfaces);
+  }
+
   ignoresSet(name: string): boolean {
     return this.#sets.includes(name.replace(/^(?:set|map) /, 'nft ')) || this.ignores(name);
   }
 
+  /** An entry may name an interface as any of the firewalls does. */
   ignores(text: string): boolean {
-    return this.#ignored.some((parts) => {
-      let at = 0;
-      return parts.every((part) => {
-        part.lastIndex = at;
-        const isFound = part.test(text);
-        at = part.lastIndex;
-        return isFound;
-      });
-    });
+    if (this.#ignored.length === 0) return false;
+    return [text, ...this.interfaces.spellings(text)].some((it) => this.#isListed(it));
   }
 
   /** Every firewall's address becomes the same word: a rule may name the own one, the others, or all. @returns null if it is ignored */
@@ -77,5 +82,17 @@ export class Normalizer {
       })
       .replace(addressLike, (it) => (this.#addresses.has(it) ? 'FIREWALL' : it));
     return this.ignores(text) || (line !== text && this.ignores(line)) ? null : line;
+  }
+
+  #isListed(text: string): boolean {
+    return this.#ignored.some((parts) => {
+      let at = 0;
+      return parts.every((part) => {
+        part.lastIndex = at;
+        const isFound = part.test(text);
+        at = part.lastIndex;
+        return isFound;
+      });
+    });
   }
 }

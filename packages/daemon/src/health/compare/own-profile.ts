@@ -68,7 +68,8 @@ export class OwnProfile {
   }
 
   #make(config: DaemonConfig): Profile & { readonly method: number; readonly methodMax: number } {
-    const isCompared = (text: string): boolean => !this.#normalizer.ignores(text);
+    const normalizer = this.firewall?.normalizer ?? this.#normalizer;
+    const isCompared = (text: string): boolean => !normalizer.ignores(text);
     const { values, vips, gaps, ...rest } = this.firewall?.current ?? emptyProfile;
     const all = Object.entries({ ...sharedSettings(config), ...values });
     return {

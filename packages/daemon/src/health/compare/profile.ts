@@ -33,7 +33,16 @@ export interface Forwarded {
   readonly views: Readonly<Record<string, ForwardedView>>;
 }
 
+/** The interfaces of a firewall, under its own names. */
+export interface OwnInterfaces {
+  /** By interface: its networks and its VIPs, with spaces between them. */
+  readonly places: Texts;
+  /** Those in its rules, each with a final `*`. */
+  readonly wildcards: readonly string[];
+}
+
 export const VIEWS_MAX = 8;
+export const WILDCARDS_MAX = 64;
 
 /** What a member offers for comparison. null stands for a part that is not known, or that a witness lacks. */
 export interface Profile {
@@ -47,6 +56,8 @@ export interface Profile {
   readonly tables: Texts | null;
   readonly sets: Texts;
   readonly forwarded: Forwarded | null;
+  /** All other parts have the interface names of the `Naming` with this digest. A member of release 0.5.0 sends none, and uses its own names. */
+  readonly naming?: OwnInterfaces & { readonly digest: string };
   /** Its rules have just changed, and a newer profile will follow. */
   readonly isChanging: boolean;
   /** Its rules, or a set that forwarded packets use, have no listing yet. */
@@ -135,6 +146,13 @@ export function decodeProfile(
       tables: it.tables === null ? null : texts(it.tables),
       sets: texts(it.sets),
       forwarded: it.forwarded ? forwarded(it.forwarded) : null,
+      ...(it.naming && {
+        naming: {
+          places: texts(it.naming.places),
+          wildcards: list(it.naming.wildcards).slice(0, WILDCARDS_MAX),
+          digest: plainText(it.naming.digest),
+        },
+      }),
       isChanging: it.isChanging === true,
       isListing: it.isListing === true,
       blocklists: list(it.blocklists),

@@ -62,11 +62,11 @@ export const differenceKinds = {
   },
   'interfaces-differ': {
     severity: 'error',
-    title: 'An interface has another name on one firewall',
+    title: 'A VIP is on another interface on one firewall',
     cause:
-      'The rules use the name that the interface has on another firewall. After a failover, they match the wrong packets, or none.',
+      'The two interfaces are not in the same network, or both firewalls run release 0.5.0. After a failover, the rules match the wrong packets, or none.',
     remedy:
-      'Give it the same name on all firewalls, or put both names into the rules. If the difference is intended, add `VIP ADDRESS` to comparison.ignore.',
+      'In keepalived.conf, put the VIP on the interface of its network. If the difference is intended, add `VIP ADDRESS` to comparison.ignore.',
     risksSessions: true,
     check: 'members.vips',
   },
