@@ -13,6 +13,12 @@ function sysctlCase(check: string, wrong: string, remedy: RegExp): RemedyCase {
 }
 
 /** The services, sysctls and configuration of one firewall. */
+const multipathLines = (ruleVerb: string, routeVerb: string): string[] => [
+  `iptables -t nat ${ruleVerb} POSTROUTING -s 198.51.100.1 -o eth0 -j SNAT --to 192.168.1.100`,
+  `iptables -t nat ${ruleVerb} POSTROUTING -s 198.51.100.1 -o eth1 -j SNAT --to 192.168.0.100`,
+  `ip route ${routeVerb} 203.0.113.0/24 nexthop dev eth0 nexthop dev eth1`,
+];
+
 export const hostCases: readonly RemedyCase[] = [
   sysctlCase('kernel.events', 'net.netfilter.nf_conntrack_events=0', /(sysctl -w \S+_events=\d)/),
   {
@@ -75,6 +81,19 @@ export const hostCases: readonly RemedyCase[] = [
     },
     remedy: /Run `(systemctl \w+ keepalived)` there/,
     apply: typeOnFw3,
+  },
+  {
+    name: 'multipath-nat',
+    cause: async ({ all, fw3 }) => {
+      await Promise.all(all.map((it) => it.type(...multipathLines('-A', 'add'))));
+      return await fw3.problem('multipath-nat');
+    },
+    remedy: /run `(sysctl -w \S+_seed=)NUMBER`/,
+    apply: async (site, command) => {
+      await Promise.all(site.all.map((it) => it.type(`${command}7`)));
+      await site.expectHealthy();
+      await Promise.all(site.all.map((it) => it.type(...multipathLines('-D', 'del'))));
+    },
   },
   {
     name: 'conntrackd.running',

@@ -28,6 +28,8 @@ const NEXT_HOP_BYTES = 8;
 export interface KernelHop {
   readonly interfaceIndex: number;
   readonly gateway: string | null;
+  /** Only in a route with several hops. */
+  readonly weight?: number;
 }
 
 export interface KernelRoute {
@@ -119,6 +121,7 @@ function hopsOf(
     hops.push({
       interfaceIndex: message.readUInt32LE(at + 4),
       gateway: gatewayOf(message, family, own),
+      weight: message[at + 3]! + 1,
     });
     at += (length + 3) & ~3;
   }

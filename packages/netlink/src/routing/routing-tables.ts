@@ -56,6 +56,11 @@ export interface KernelRule {
   readonly protocol: number;
 }
 
+interface GroupMember {
+  readonly id: number;
+  readonly weight?: number;
+}
+
 interface KernelNeighbor {
   readonly interfaceIndex: number;
   readonly address: string;
@@ -87,9 +92,11 @@ export async function readNextHops(): Promise<ReadonlyMap<number, readonly Kerne
     entriesMax: entriesMax.nextHops,
   });
   const single = new Map(entries.map(({ id, hop }) => [id, hop]));
-  return new Map(
-    entries.map(({ id, members }) => [id, members.flatMap((it) => single.get(it) ?? [])]),
-  );
+  const hopOf = ({ id, ...share }: GroupMember): KernelHop[] => {
+    const hop = single.get(id);
+    return hop ? [{ ...hop, ...share }] : [];
+  };
+  return new Map(entries.map(({ id, members }) => [id, members.flatMap(hopOf)]));
 }
 
 async function dumpFamilies<Entry>(
@@ -131,20 +138,24 @@ function decodeNeighbor(message: Buffer): KernelNeighbor | null {
 }
 
 /** One that is no group has itself as its only member. A group or a blackhole has no hop. */
-function decodeNextHop(message: Buffer): { id: number; hop: KernelHop | null; members: number[] } {
+function decodeNextHop(message: Buffer): {
+  id: number;
+  hop: KernelHop | null;
+  members: GroupMember[];
+} {
   const start = MESSAGE_HEADER_BYTES + NEXT_HOP_HEADER_BYTES;
   const offsets = attributeOffsets(message, start, message.length);
   const id = integerAt(message, offsets[NextHopAttribute.id]);
   const groupAt = offsets[NextHopAttribute.group];
   if (groupAt !== undefined) {
-    const members: number[] = [];
+    const members: GroupMember[] = [];
     for (let at = groupAt; at < endOf(message, groupAt); at += GROUP_MEMBER_BYTES)
-      members.push(message.readUInt32LE(at));
+      members.push({ id: message.readUInt32LE(at), weight: message[at + 4]! + 1 });
     return { id, hop: null, members };
   }
   const interfaceIndex = integerAt(message, offsets[NextHopAttribute.outInterface]);
   const gatewayAt = offsets[NextHopAttribute.gateway];
   const family = message[MESSAGE_HEADER_BYTES]!;
   const gateway = gatewayAt === undefined ? null : addressAt(message, family, gatewayAt);
-  return { id, hop: interfaceIndex === 0 ? null : { interfaceIndex, gateway }, members: [id] };
+  return { id, hop: interfaceIndex === 0 ? null : { interfaceIndex, gateway }, members: [{ id }] };
 }

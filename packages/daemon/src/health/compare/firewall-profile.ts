@@ -15,6 +15,7 @@ import { ForwardedWatch } from './forwarded-watch.ts';
 import { loadedHelpers } from './helper-modules.ts';
 import type { NamedFirewall } from './interface-matching.ts';
 import { type Listing, listingOf } from './listing.ts';
+import { MultipathWatch } from './multipath-watch.ts';
 import { NamingWatch } from './naming-watch.ts';
 import { Normalizer } from './normalizer.ts';
 import type { Forwarded, Links, Profile, Texts } from './profile.ts';
@@ -57,6 +58,7 @@ export class FirewallProfile {
   readonly #pace = new PollPace();
   readonly #forwarded = new ForwardedWatch();
   readonly #naming = new NamingWatch();
+  readonly #multipath = new MultipathWatch();
   readonly #sets: SetWatch;
   /** A large set takes seconds, so nothing but an operator waits for it. */
   readonly #checkSets = coalesced(() => this.#runSetCheck());
@@ -112,6 +114,7 @@ export class FirewallProfile {
       routes: this.#routes,
       protocols: this.#protocols,
       nat: this.#nat,
+      multipath: this.#multipath.current,
       gaps: [...new Set(gaps.filter((it) => it !== null))],
     };
   }
@@ -153,6 +156,8 @@ export class FirewallProfile {
       this.#onChange();
     }
     if (when === 'later') return;
+    const { names, current } = this.#naming;
+    if (await this.#multipath.check(names, current.places, isUrgent)) this.#onChange();
     this.#isUrgent ||= isUrgent;
     const checked = this.#checkSets();
     if (isUrgent) await checked;
@@ -265,5 +270,6 @@ export class FirewallProfile {
     this.#sets.watch(sets, normalizer);
     this.#tables = listings;
     this.#nat = sourceNatFacts(texts, networkInterfaces(), (it) => interfaces.line(it));
+    await inSlices(this.#multipath.onRules(tables, this.#nat));
   }
 }

@@ -13,6 +13,7 @@ import { firewallsToCompare, incomplete } from './incomplete.ts';
 import { haveNaming, namedFirewalls, namingOf, withOwnNames } from './interface-matching.ts';
 import type { Naming } from './interface-names.ts';
 import { ListingDifferences } from './listing-differences.ts';
+import { multipathProblems } from './multipath-nat.ts';
 import { type Gateway, gatewaysOf } from './nat-clients.ts';
 import { natPortProblems } from './nat-ports.ts';
 import type { Intended } from './normalizer.ts';
@@ -255,6 +256,7 @@ export class MemberComparison implements Comparison {
       ...valueProblems(profiles),
       ...(await listings.problems(profiles)),
       ...controlProblems(profiles),
+      ...multipathProblems(profiles),
       ...this.#natProblems(profiles, status),
     ].map((it) => withOwnNames(it, naming));
   }

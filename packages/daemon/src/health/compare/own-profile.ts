@@ -70,7 +70,7 @@ export class OwnProfile {
   #make(config: DaemonConfig): Profile & { readonly method: number; readonly methodMax: number } {
     const normalizer = this.firewall?.normalizer ?? this.#normalizer;
     const isCompared = (text: string): boolean => !normalizer.ignores(text);
-    const { values, vips, gaps, ...rest } = this.firewall?.current ?? emptyProfile;
+    const { values, vips, gaps, multipath = {}, ...rest } = this.firewall?.current ?? emptyProfile;
     const all = Object.entries({ ...sharedSettings(config), ...values });
     return {
       ...rest,
@@ -80,6 +80,9 @@ export class OwnProfile {
       basis: `${this.#basis} ${method}`,
       values: Object.fromEntries(all.filter(([name]) => isCompared(name))),
       vips: vips?.filter((it) => isCompared(`VIP ${it}`)) ?? null,
+      multipath: Object.fromEntries(
+        Object.entries(multipath).filter(([name]) => isCompared(`multipath ${name}`)),
+      ),
       gaps: gaps.concat(this.#failure ?? []).filter(isCompared),
     };
   }

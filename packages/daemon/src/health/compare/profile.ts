@@ -73,6 +73,8 @@ export interface Profile {
   readonly protocols: readonly string[];
   /** The host fact with its source NAT rules. */
   readonly nat: Texts;
+  /** The multipath routes with a NAT address for each next hop, and the sysctls of their hash. Release 0.5.0 sends none. */
+  readonly multipath?: Texts;
   /** Why something could not be listed. */
   readonly gaps: readonly string[];
 }
@@ -161,6 +163,7 @@ export function decodeProfile(
       routes: list(it.routes),
       protocols: list(it.protocols),
       nat: texts(it.nat),
+      ...(it.multipath && { multipath: texts(it.multipath) }),
       gaps: list(it.gaps),
     };
     return Number.isFinite(wallClockMs)

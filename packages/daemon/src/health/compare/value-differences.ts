@@ -59,7 +59,7 @@ export function valueProblems(profiles: Profiles): Problem[] {
 }
 
 /** `fw1, fw2 have 0; fw3 has 1`, or null if all are the same. */
-function valuesText(groups: readonly [string, string[]][]): string | null {
+export function valuesText(groups: readonly [string, string[]][]): string | null {
   if (groups.length < 2) return null;
   const first = groups[0]![0];
   let common = 0;

@@ -2,6 +2,11 @@ import type { ProblemKind } from './problem-kind.ts';
 import { flushedRules, unready } from './shared-causes.ts';
 import { accept } from './shared-remedies.ts';
 
+const equalHash =
+  'On all firewalls, run `sysctl -w net.ipv4.fib_multipath_hash_seed=NUMBER` with the same number above 0, and put that into /etc/sysctl.d. Use the same fib_multipath_hash_policy too: 0 or 3, because 1 can use the hash of the network card.';
+const markUplinks =
+  "On any kernel, you can keep each session on its uplink with a mark. Store the uplink in the connection's mark, copy that mark to its packets, and route each mark with an ip rule.";
+
 /** Every member finds these itself, by comparing all members. Their codes end in `-differ` where a move of the traffic should name them. */
 export const differenceKinds = {
   'rules-differ': {
@@ -116,6 +121,22 @@ export const differenceKinds = {
       'Load the same modules on all firewalls, also in /etc/modules-load.d. If the difference is intended, add `helpers` to comparison.ignore.',
     risksSessions: true,
     check: 'members.helpers',
+  },
+  'multipath-nat': {
+    severity: 'warning',
+    title: 'After a failover, sessions can leave through another uplink',
+    cause:
+      'The kernel chooses the next hop of a multipath route by a hash. Another firewall can choose another uplink for the same session. The session keeps the NAT address of its first uplink, and fails.',
+    remedy: `${equalHash} That needs Linux 6.11. ${markUplinks} If the providers accept each other's addresses, add \`multipath\` to comparison.ignore.`,
+    risksSessions: true,
+    reasons: {
+      hash: { remedy: `${equalHash} That moves open sessions once, so choose a quiet time.` },
+      'no-seed': { remedy: markUplinks },
+      hops: {
+        remedy: 'List the next hops in the same order and with the same weights on all firewalls.',
+      },
+    },
+    check: 'members.multipath',
   },
   'comparison-incomplete': {
     severity: 'warning',
