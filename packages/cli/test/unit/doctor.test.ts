@@ -37,6 +37,13 @@ const keepalived = (from: string | RegExp, to: string, mode: Patient['mode'] = '
 });
 const rules = (rule: string): Patient => ({ iptables: `${goodRules}${rule}\n` });
 const nft = (body: string): Patient => ({ nft: `table inet t {\n${body}\n}\n` });
+/** A conntrackd whose sync link is blocked, as after a migration, and a notify script with this text. */
+const notified = (script: string | null): Patient => ({
+  tools: { pgrep: '77 conntrackd\n' },
+  config: edit('id: fw1 }', 'id: fw1, blockConntrackdPorts: [3780] }'),
+  keepalived: edit('vrrp_sync_group G1 {', '$&\n  notify_backup "/notify backup"'),
+  files: script === null ? {} : { '/notify': script },
+});
 const survey = (nodes: SurveyReport['nodes']): Patient => ({ survey: { nodes } });
 
 describe('doctor', () => {
@@ -61,6 +68,17 @@ describe('doctor', () => {
         tools: { pgrep: '77 conntrackd\n' },
         config: edit('id: fw1 }', 'id: fw1, blockConntrackdPorts: [3780] }'),
       },
+      ['warning conntrackd.running'],
+    ],
+    [
+      'M10: conntrackd and its notify script',
+      notified('conntrackd -F'),
+      ['error conntrackd.running'],
+    ],
+    ['M10: a notify script that cannot be read', notified(null), ['error conntrackd.running']],
+    [
+      'M10: a script that only mails',
+      notified('# conntrackd\nmail'),
       ['warning conntrackd.running'],
     ],
     ['conntrackd without Sync', { tools: { pgrep: '77 conntrackd -C /config\n' } }, []],

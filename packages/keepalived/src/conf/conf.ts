@@ -39,6 +39,8 @@ export interface KeepalivedConf {
   readonly hasScriptSecurity?: boolean;
   /** `vrrp_rt_priority` */
   readonly isRealtime?: boolean;
+  /** The command lines that keepalived runs at a change of state. */
+  readonly notifyCommands?: readonly string[];
   readonly additions?: TakeoverAdditions;
   readonly remarks: readonly Remark[];
 }
@@ -128,6 +130,13 @@ function syncsIpvs(top: readonly Statement[], globals: readonly Statement[]): bo
   return found.flat().length > 0;
 }
 
+function notifyCommandsIn(top: readonly Statement[]): readonly string[] {
+  return all(top, 'global_defs', 'vrrp_sync_group', 'vrrp_instance')
+    .flatMap(({ body }) => body)
+    .filter(({ keyword }) => /^notify(?:_master|_backup|_fault)?$|_fifo_script$/.test(keyword))
+    .flatMap(({ words }) => words[0] ?? []);
+}
+
 function fifosOf(
   globals: readonly Statement[],
   values: Values,
@@ -195,6 +204,7 @@ function definitionsOf(
     notifiesPriority: values.switch(all(globals, 'vrrp_notify_priority_changes').at(-1)) ?? false,
     hasScriptSecurity: all(globals, 'enable_script_security').length > 0,
     isRealtime: all(globals, 'vrrp_rt_priority').length > 0,
+    notifyCommands: notifyCommandsIn(top),
     trackFiles: [...tracking.files.values()],
     scripts: [...tracking.scripts.values()],
     groups: withoutSharedMembers(groups.values(), values),

@@ -129,10 +129,12 @@ const ofServices: readonly HostCheck[] = [
       selinuxChecks([vrrp.fifo, ...vrrp.groups.map((it) => it.trackFile)], host),
   }),
   hostCheck({
-    inputs: ['config'],
+    inputs: ['config', 'hasLivePeer'],
+    optionalInputs: ['conf'],
     watches: ['sockets'],
     needsRoot: false,
-    run: ({ config }, host) => conntrackdChecks(host, config),
+    run: ({ config, conf, hasLivePeer }, host) =>
+      conntrackdChecks(host, config, hasLivePeer ? (conf?.notifyCommands ?? []) : []),
   }),
 ];
 

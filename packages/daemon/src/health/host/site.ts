@@ -5,6 +5,8 @@ import type { DaemonConfig, VrrpOptions } from '../../config/options.ts';
 /** What the checks of one machine need to know of the others. */
 export interface Site {
   readonly arePrioritiesKnown: boolean;
+  /** Another firewall has joined, and is not in a trial. */
+  readonly hasLivePeer: boolean;
   /** Addresses that another firewall has or can get. */
   readonly elsewhere: readonly string[];
 }
@@ -20,6 +22,9 @@ export function siteOf(
   );
   return {
     arePrioritiesKnown: arePrioritiesKnown ?? false,
+    hasLivePeer: others.some(
+      ({ witness, trial, role }) => !witness && !trial && role !== 'learner',
+    ),
     elsewhere: [...vips, ...others.flatMap(({ addresses = [] }) => addresses)],
   };
 }

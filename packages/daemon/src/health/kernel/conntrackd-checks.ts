@@ -5,21 +5,36 @@ import type { Host } from '../host/host.ts';
 const check = 'conntrackd.running';
 const fileDefault = '/etc/conntrackd/conntrackd.conf';
 
-/** Reports a conntrackd that replicates flows in this network namespace. One that only logs or runs helpers is harmless. */
+/** The stock script is primary-backup.sh. */
+const conntrackdUse = /conntrackd|primary-backup/;
+
+/**
+ * Reports a conntrackd that replicates flows in this network namespace. One that only logs or runs helpers is harmless.
+ *
+ * @param notifyCommands Of keepalived.conf. None until a second firewall has joined, because conntrackd needs them until then.
+ */
 export async function conntrackdChecks(
   host: Host,
   { kernel, node, peers }: DaemonConfig,
+  notifyCommands: readonly string[],
 ): Promise<Finding[]> {
   if (!kernel.apply) return [];
   // `raftwall join` has stopped or blocked the other conntrackd of the pair.
   const isCutOff = Boolean(peers.tls?.caKey || node.blockConntrackdPorts?.length);
-  const troubles = Array.from(await replicatingPids(host), ([pid, isCertain]) => {
+  const pids = await replicatingPids(host);
+  const script = pids.size > 0 ? await conntrackdScript(notifyCommands, host) : undefined;
+  const troubles = Array.from(pids, ([pid, isCertain]) => {
     const found = `conntrackd is running (pid ${pid})`;
     if (!isCertain) {
       return failed('check-skipped', 'conntrackd', {
         found,
         meaning: 'its configuration cannot be read, so it is not known whether it replicates flows',
         remedy: 'run doctor as root',
+      });
+    }
+    if (isCutOff && script !== undefined) {
+      return failed('conntrackd-running', 'notify', {
+        found: `${found}, and keepalived calls it through ${script}`,
       });
     }
     return isCutOff
@@ -35,6 +50,22 @@ export async function conntrackdChecks(
         });
   });
   return orOk(check, troubles, 'found no conntrackd that replicates flows');
+}
+
+/** The first notify script that uses conntrackd. One that cannot be read may do so. */
+async function conntrackdScript(
+  commands: readonly string[],
+  host: Host,
+): Promise<string | undefined> {
+  for (const command of commands) {
+    const files = command.match(/(?<![^\s'"])\/[^\s'"]+/g) ?? [];
+    const texts = await Promise.all(files.map((it) => host.read(it)));
+    const scripts = texts.map((it) => it?.replace(/^\s*#.*/gm, '') ?? '');
+    const isUnread = texts[0] === null;
+    if (isUnread || [command, ...scripts].some((it) => conntrackdUse.test(it)))
+      return files[0] ?? command.split(' ')[0];
+  }
+  return undefined;
 }
 
 /** By pid: whether that is certain. Only root can be sure to read conntrackd.conf. */

@@ -76,10 +76,18 @@ export const hostKinds = {
     ...error,
     title: 'conntrackd replicates flows too',
     isSelfExplanatory: true,
-    cause: "conntrackd and raftwalld write each other's flows back, which breaks sessions.",
+    cause:
+      "conntrackd and raftwalld write each other's flows back, which breaks sessions. At a move, conntrackd's notify script can also flush the conntrack table.",
     remedy:
       'To replace conntrackd, run `raftwall retire-conntrackd` on each firewall. To keep conntrackd, set kernel.apply to false.',
     risksSessions: true,
+    reasons: {
+      notify: {
+        cause:
+          'At a move, that notify script can flush the conntrack table, or write outdated flows to it.',
+        remedy: 'Run `raftwall retire-conntrackd` on that firewall.',
+      },
+    },
     localCheck: 'conntrackd.running',
   },
   'ipvs-not-synced': {
