@@ -1,5 +1,5 @@
 import type { NodeStatus, SurveyReport } from '@raftwall/admin-api/client';
-import { checkOf, type Finding, failed, ok, orOk } from '@raftwall/daemon/host-checks';
+import { checkOf, type Finding, failed, ok, orOk, skipped } from '@raftwall/daemon/host-checks';
 import { pathLines, untestedTexts } from '../output/paths-text.ts';
 
 /** The comparisons that get a line when they pass, each with the prefix of the host facts that it counts. */
@@ -14,7 +14,9 @@ const comparisons: readonly (readonly [check: string, prefix?: string])[] = [
 ];
 
 /** Which members were compared, and a line for each comparison without a problem. The problems are part of the health. */
-export function surveyChecks({ nodes }: SurveyReport, { health }: NodeStatus): Finding[] {
+export function surveyChecks({ nodes }: SurveyReport, status: NodeStatus): Finding[] {
+  const { health } = status;
+  const gap = comparisonGap(nodes, status);
   const silent = nodes
     .filter(({ answered }) => !answered)
     .map(({ node }) =>
@@ -30,20 +32,33 @@ export function surveyChecks({ nodes }: SurveyReport, { health }: NodeStatus): F
     prefix === 'ruleset ' && health.advice?.some(({ code }) => code === 'local-difference')
       ? ' for forwarded traffic'
       : '';
+  const passedText = (prefix: string | undefined): string =>
+    prefix === undefined
+      ? 'no conflict between the members'
+      : `equal on all members${scopeOf(prefix)} (${facts.filter((it) => it.startsWith(prefix)).length} compared)`;
   const passed = comparisons
     .filter(([check]) => !health.problems.some((it) => checkOf(it) === check))
-    .map(([check, prefix]) =>
-      ok(
-        check,
-        prefix === undefined
-          ? 'no conflict between the members'
-          : `equal on all members${scopeOf(prefix)} (${facts.filter((it) => it.startsWith(prefix)).length} compared)`,
-      ),
-    );
+    .map(([check, prefix]) => (gap === null ? ok(check, passedText(prefix)) : skipped(check, gap)));
   return [
     ...orOk('members.survey', silent, `all members reported their settings: ${named}`),
     ...passed,
   ];
+}
+
+/** Why a comparison without a problem has not passed; null if it has. */
+function comparisonGap(
+  nodes: SurveyReport['nodes'],
+  { members, health }: NodeStatus,
+): string | null {
+  if (members.length < 2) return 'there is no other member to compare with';
+  const unread = health.problems.filter(
+    ({ code, reason }) => code === 'comparison-incomplete' && reason !== 'unreadable',
+  );
+  const missing = new Set([
+    ...nodes.filter(({ answered }) => !answered).map(({ node }) => node),
+    ...unread.flatMap(({ member }) => member ?? []),
+  ]);
+  return missing.size === 0 ? null : `not compared with ${[...missing].join(', ')}`;
 }
 
 /** An untested place is no fault. The failures and the unproven sessions are part of the health. */
@@ -52,6 +67,8 @@ export function pathChecks(status: NodeStatus): Finding[] {
   const isFailing = status.members.some(({ paths }) =>
     paths?.findings.some(({ state }) => state === 'fails'),
   );
-  const lines = new Set([...(isFailing ? [] : pathLines(status)), ...untestedTexts(status)]);
-  return [...lines].map((it) => ok('members.paths', it));
+  const untested = new Set(untestedTexts(status));
+  const lines = new Set([...(isFailing ? [] : pathLines(status)), ...untested]);
+  const isUntested = (line: string): boolean => untested.has(line) || / untested\b/.test(line);
+  return [...lines].map((it) => (isUntested(it) ? skipped : ok)('members.paths', it));
 }

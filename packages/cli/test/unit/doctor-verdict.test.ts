@@ -9,7 +9,7 @@ import { findingsText } from '../../src/doctor/findings-text.ts';
 import { allReachable, examine, type Patient } from '../support/patient.ts';
 
 const troublesOf = async (patient: Patient) =>
-  (await examine(patient)).filter(({ severity }) => severity !== 'ok');
+  (await examine(patient)).filter(({ severity }) => ['warning', 'error'].includes(severity));
 const eventsOff = { 'net.netfilter.nf_conntrack_events': 0 };
 
 it.each([

@@ -16,10 +16,10 @@ async function troubles(patient: Patient): Promise<string[]> {
   const findings = await examine(patient);
   for (const { found, meaning, remedy, severity } of findings) {
     expect(found).not.toBe('');
-    expect(meaning !== '' && remedy !== '').toBe(severity !== 'ok');
+    expect(meaning !== '' && remedy !== '').toBe(['warning', 'error'].includes(severity));
   }
   return findings
-    .filter(({ severity }) => severity !== 'ok')
+    .filter(({ severity }) => ['warning', 'error'].includes(severity))
     .map(({ check, severity }) => `${severity} ${check}`);
 }
 
@@ -584,7 +584,7 @@ describe('doctor', () => {
       if (said === undefined) return;
       const found = await examine(patient);
       const texts = found.flatMap(({ severity, found: text, meaning }) =>
-        severity === 'ok' ? [] : [text, meaning],
+        ['warning', 'error'].includes(severity) ? [text, meaning] : [],
       );
       expect(texts).toContainEqual(expect.stringMatching(said));
     });
@@ -632,6 +632,18 @@ describe('doctor', () => {
     }
   });
 
+  it.each<[string, Patient, string]>([
+    ['kernel.clock', {}, 'skipped'],
+    ['kernel.clock', { tools: { timedatectl: 'yes\n' } }, 'ok'],
+    ['services.boot', {}, 'skipped'],
+    ['members.paths', {}, 'skipped'],
+    ['members.ruleset', {}, 'ok'],
+    ['members.ruleset', survey([member('fw1'), { ...member('fw2'), answered: false }]), 'skipped'],
+  ])('M11: %s is ok only if it was checked: %j', async (name, patient, expected) => {
+    const findings = (await examine(patient)).filter(({ check }) => check === name);
+    expect(findings.map(({ severity }) => severity)).toEqual([expected]);
+  });
+
   it('checks no kernel on a witness', async () => {
     const onWitness = await examine({
       config: (text) =>
@@ -677,6 +689,6 @@ describe('doctor', () => {
     expect(text).toMatch(/^ok {7}config\.file: \/config is valid\n/);
     expect(text).toContain(`error    kernel.events: nf_conntrack_events is 0 [kernel-events-off]
          meaning: flows emit no events, so`);
-    expect(text).toMatch(/\n1 error, 0 warnings, \d+ passed\n$/);
+    expect(text).toMatch(/\n1 error, 0 warnings, \d+ skipped, \d+ passed\n$/);
   });
 });

@@ -64,7 +64,7 @@ describe('while leadership moves', () => {
       },
     };
     const findings = await examine({ status });
-    expect(findings.filter(({ severity }) => severity !== 'ok')).toEqual([]);
+    expect(findings.filter(({ severity }) => ['warning', 'error'].includes(severity))).toEqual([]);
   });
 
   it('leave removes the member', async () => {

@@ -40,7 +40,7 @@ async function troublesOf(settings: Settings): Promise<readonly Finding[]> {
   };
   const report = { nodes: [{ node: 'a', facts }] } as unknown as SurveyReport;
   return [...(await runChecks(ofKernel, { config }, host)), ...grantedBufferChecks(report)].filter(
-    ({ severity }) => severity !== 'ok',
+    ({ severity }) => ['warning', 'error'].includes(severity),
   );
 }
 

@@ -52,7 +52,7 @@ async function converted(files: Readonly<Record<string, string | Buffer>>): Prom
   const root = directoryWith(files);
   expect(await init(root)).toMatchObject({ code: 0, err: '' });
   const findings = keepalivedChecks(readKeepalivedConf(join(root, MAIN), 'fw1'), configIn(root));
-  expect(findings.filter(({ severity }) => severity !== 'ok')).toEqual([]);
+  expect(findings.filter(({ severity }) => ['warning', 'error'].includes(severity))).toEqual([]);
   const after = tree(root);
   expect((await init(root)).code).toBe(0);
   expect(tree(root)).toEqual(after);
@@ -321,7 +321,7 @@ it('--fast-failover generates a keepalived.conf that doctor accepts, and edits n
   expect(await init(root, ...flags)).toMatchObject({ code: 0, err: '' });
   expect(read(root, MAIN)).toMatch(/vrrp_rt_priority.*weight 60.*priority 130\s+advert_int 0.02/s);
   const findings = keepalivedChecks(readKeepalivedConf(join(root, MAIN), 'fw1'), configIn(root));
-  expect(findings.filter(({ severity }) => severity !== 'ok')).toEqual([]);
+  expect(findings.filter(({ severity }) => ['warning', 'error'].includes(severity))).toEqual([]);
   const after = tree(root);
   expect([(await init(root, ...flags)).code, tree(root)]).toEqual([0, after]);
   expect((await init(directoryWith({ [MAIN]: instance(1) }), ...flags)).err).toContain(

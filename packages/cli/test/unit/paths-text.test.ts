@@ -37,8 +37,8 @@ it('the status has one short line for each firewall', () => {
 it('doctor has an error for a failure, and no alarm for an untested place', async () => {
   const findings = await examine({ status: { members }, problems });
   expect(findings.filter(({ check }) => check === 'members.paths')).toMatchObject([
-    { severity: 'ok', found: 'v0 is empty' },
-    { severity: 'ok', found: 'fw3 reports no path checks' },
+    { severity: 'skipped', found: 'v0 is empty' },
+    { severity: 'skipped', found: 'fw3 reports no path checks' },
     { severity: 'error', found: 'fw2 has no route.' },
   ]);
 });

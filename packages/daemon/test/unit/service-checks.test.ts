@@ -138,5 +138,7 @@ it.each<[string, Machine, RegExp]>([
 ])('there is a doubt, and no warning, with %s', async (_, machine, text) => {
   expect((await forecast(machine)).doubts).toEqual([expect.stringMatching(text)]);
   const findings = await serviceChecks(firewall, hostOf(machine));
-  expect(findings.filter(({ severity }) => severity !== 'ok')).toEqual([]);
+  expect(findings.filter(({ severity }) => severity !== 'ok')).toMatchObject([
+    { severity: 'skipped', found: expect.stringMatching(text) },
+  ]);
 });

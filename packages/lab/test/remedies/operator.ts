@@ -69,7 +69,8 @@ export class Operator extends Machine {
     const text = await this.type('raftwall doctor --json').catch(outputOf);
     const findings: readonly Finding[] = JSON.parse(text).findings;
     return findings.filter(
-      (it) => it.severity !== 'ok' && !/^kernel\.(clock|buckets)$/.test(it.check),
+      (it) =>
+        ['warning', 'error'].includes(it.severity) && !/^kernel\.(clock|buckets)$/.test(it.check),
     );
   }
 

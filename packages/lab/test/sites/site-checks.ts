@@ -112,7 +112,8 @@ export class SiteChecks {
     const troubles = doctor.findings.filter(
       ({ check, severity }) =>
         severity === 'error' ||
-        (severity !== 'ok' && (relevant.test(check) || doctorFinds.includes(check))),
+        (['warning', 'error'].includes(severity) &&
+          (relevant.test(check) || doctorFinds.includes(check))),
     );
     const checks = [...new Set(troubles.map(({ check }) => check))];
     if (lost.length === 0) expect(checks, JSON.stringify(troubles)).toEqual(doctorFinds);

@@ -6,7 +6,7 @@ const RAFTWALL = fileURLToPath(new URL('../../../cli/bin/raftwall', import.meta.
 
 interface Finding {
   readonly check: string;
-  readonly severity: 'ok' | 'warning' | 'error';
+  readonly severity: 'ok' | 'skipped' | 'warning' | 'error';
   readonly found: string;
 }
 
@@ -41,7 +41,7 @@ export async function diagnose(
 /** `check: what was found` of everything that is not right; the lab's members trust their link. */
 export function troubles({ findings }: Diagnosis): readonly string[] {
   return findings
-    .filter(({ severity }) => severity !== 'ok')
+    .filter(({ severity }) => ['warning', 'error'].includes(severity))
     .map(({ check, found }) => `${check}: ${found}`)
     .filter((text) => !text.startsWith('config.warning: peers.insecure'));
 }

@@ -91,7 +91,12 @@ scenario('own addresses, counters and meters are no difference', async (cluster)
     iptables-legacy -A FORWARD -p udp --dport 9 -j DROP`,
   );
   const traffic = await open(cluster);
-  expect(troubles(await diagnose(cluster, cluster.firewall('fw2')))).toEqual([]);
+  const diagnosis = await diagnose(cluster, cluster.firewall('fw2'));
+  expect(troubles(diagnosis)).toEqual([]);
+  // No systemd runs in the firewall's namespace.
+  expect(diagnosis.findings.filter(({ check }) => check === 'services.boot')).toMatchObject([
+    { severity: 'skipped' },
+  ]);
   await expectProblems(cluster);
   await traffic.close();
 });

@@ -16,7 +16,9 @@ export async function bootFindings(
   const own = all.filter(({ check }) => check === 'services.boot');
   return {
     text: own.map(({ found }) => found).join('\n'),
-    remedies: own.filter(({ severity }) => severity !== 'ok').map(({ remedy }) => remedy),
+    remedies: own
+      .filter(({ severity }) => ['warning', 'error'].includes(severity))
+      .map(({ remedy }) => remedy),
   };
 }
 

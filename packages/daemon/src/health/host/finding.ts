@@ -1,8 +1,8 @@
 import type { Problem } from '@raftwall/replicator';
 import { type HealthCode, problemKinds, rowOf } from '@raftwall/replicator/health';
 
-/** How bad it is: an `error` loses flows or stops replication, a `warning` may, `ok` was looked at and is right. */
-export type Severity = 'ok' | 'warning' | 'error';
+/** How bad it is: an `error` loses flows or stops replication, a `warning` may, `ok` was checked and is right, `skipped` was not checked. */
+export type Severity = 'ok' | 'skipped' | 'warning' | 'error';
 
 /** One thing that was looked at. */
 export interface Finding {
@@ -23,6 +23,11 @@ export interface Finding {
 
 export function ok(check: string, found: string): Finding {
   return { check, severity: 'ok', found, meaning: '', remedy: '' };
+}
+
+/** A check that has no result here. A healthy site may have these, so it is no warning. */
+export function skipped(check: string, found: string): Finding {
+  return { ...ok(check, found), severity: 'skipped' };
 }
 
 /** Only for the operator. The registry has the defaults. */

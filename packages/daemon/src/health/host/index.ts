@@ -7,5 +7,5 @@ export { conntrackdProcesses } from '../kernel/conntrackd-checks.ts';
 export { grantedBufferChecks } from '../kernel/kernel-checks.ts';
 export { forecastBoot } from '../services/service-checks.ts';
 export { checkOnce } from './check-once.ts';
-export { checkOf, type Finding, failed, ok, orOk, type Severity } from './finding.ts';
+export { checkOf, type Finding, failed, ok, orOk, type Severity, skipped } from './finding.ts';
 export { type Host, thisHost } from './host.ts';

@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import type { SurveyReport } from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '../../config/index.ts';
-import { type Finding, failed, ok, orOk } from '../host/finding.ts';
+import { type Finding, failed, ok, orOk, skipped } from '../host/finding.ts';
 import { type Host, sysctl } from '../host/host.ts';
 
 const linuxMin = '5.14';
@@ -220,9 +220,10 @@ export function grantedBufferCheck(node: string, configured: number, granted: nu
 export async function clockCheck(host: Host): Promise<Finding> {
   const args = ['show', '--property=NTPSynchronized', '--value'];
   const answer = (await host.output('timedatectl', args))?.trim();
+  if (answer === 'yes') return ok('kernel.clock', 'the clock is synchronized');
   if (answer !== 'no') {
-    const unknown = 'could not check clock synchronization: timedatectl did not answer';
-    return ok('kernel.clock', answer === 'yes' ? 'the clock is synchronized' : unknown);
+    const found = 'could not check clock synchronization: timedatectl did not answer';
+    return skipped('kernel.clock', found);
   }
   return failed('clock-wrong', null, {
     found: 'the clock is not synchronized',

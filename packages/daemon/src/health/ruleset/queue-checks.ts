@@ -4,7 +4,7 @@ import { ruleTableOf } from '../../rules/rule-table.ts';
 import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
 import { inSlices } from '../../runtime/pacing.ts';
 import { Normalizer } from '../compare/normalizer.ts';
-import { type Finding, failed, ok } from '../host/finding.ts';
+import { type Finding, failed, ok, skipped } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 import { suricataInstances } from './suricata.ts';
 
@@ -60,7 +60,7 @@ export async function queueChecks(
   return Array.from(queues, ([queue, line]) => {
     const subject = `program on queue ${queue}`;
     if (confirmed.ignores(subject))
-      return ok('ruleset.queue', `comparison.ignore lists the ${subject}`);
+      return skipped('ruleset.queue', `comparison.ignore lists the ${subject}`);
     const [first = 0, last = first] = queue.split('-').map(Number);
     const isInRange = (it: number): boolean => first <= it && it <= last;
     const readers = instances.filter((it) => it.queues.some(isInRange));

@@ -1,4 +1,4 @@
-import { type Finding, failed, ok } from '../host/finding.ts';
+import { type Finding, failed, ok, skipped } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 import { scriptThatLoadsRules, scriptThatStarts } from './boot-scripts.ts';
 import { type MemberSetup, type ServiceRole, serviceRolesOf } from './service-roles.ts';
@@ -30,7 +30,11 @@ export async function forecastBoot(setup: MemberSetup, host: Host): Promise<Boot
 export async function serviceChecks(setup: MemberSetup, host: Host): Promise<Finding[]> {
   const { starting, failures, doubts } = await forecastBoot(setup, host);
   const passed = starting.length > 0 ? [`these start at boot: ${starting.join(', ')}`] : [];
-  return [...[...passed, ...doubts].map((text) => ok('services.boot', text)), ...failures];
+  return [
+    ...passed.map((text) => ok('services.boot', text)),
+    ...doubts.map((text) => skipped('services.boot', text)),
+    ...failures,
+  ];
 }
 
 async function forecastRole(role: ServiceRole, host: Host): Promise<Part> {
