@@ -12,7 +12,7 @@ import { coalesced, inSlices, PollPace } from '../../runtime/pacing.ts';
 import type { JoinedVrrp } from '../../vrrp/vrrp.ts';
 import { wholeView } from './forwarded-views.ts';
 import { ForwardedWatch } from './forwarded-watch.ts';
-import { loadedHelpers } from './helper-modules.ts';
+import { loadedHelpers, loadedNatHelpers } from './helper-modules.ts';
 import type { NamedFirewall } from './interface-matching.ts';
 import { type Listing, listingOf } from './listing.ts';
 import { MultipathWatch } from './multipath-watch.ts';
@@ -225,10 +225,11 @@ export class FirewallProfile {
 
   #readValues(isUrgent: boolean): void {
     const startMs = performance.now();
-    const [before, values] = [
-      this.#values,
-      this.#sysctls.read(isUrgent).set('helpers', loadedHelpers()),
-    ];
+    const [before, values] = [this.#values, this.#sysctls.read(isUrgent)];
+    const helpers = loadedHelpers();
+    values.set('helpers', helpers);
+    // A NAT module needs its conntrack module, so most sites are spared the search.
+    values.set('modules NAT helpers', helpers && loadedNatHelpers());
     // An urgent read also scans the directories, and its cost must not put off the next poll.
     if (!isUrgent) this.#pace.ran(startMs);
     this.#isDirector = hasVirtualServers();

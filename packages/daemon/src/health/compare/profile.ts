@@ -50,7 +50,7 @@ export interface Profile {
   readonly ignore: readonly string[];
   /** The digest of the intended differences that were removed. */
   readonly basis: string;
-  /** `config KEY`, `sysctl NAME` and `helpers`. Each is compared between the members that have it. */
+  /** `config KEY`, `sysctl NAME`, `helpers` and `modules NAT helpers`. Each is compared between the members that have it. */
   readonly values: Texts;
   /** The digests of the listings, by name. */
   readonly tables: Texts | null;

@@ -9,7 +9,7 @@ const contextLength = 120;
 
 const codes: readonly (readonly [RegExp, HealthCode])[] = [
   [/^config /, 'settings-differ'],
-  [/^helpers$/, 'helpers-differ'],
+  [/^(?:modules NAT )?helpers$/, 'helpers-differ'],
   [
     /\.nf_conntrack_(?:buckets|max|expect_max|acct|timestamp|log_invalid|events)$/,
     'tunings-differ',

@@ -116,7 +116,7 @@ export const differenceKinds = {
     severity: 'warning',
     title: 'The firewalls have different helper modules',
     cause:
-      'A conntrack helper, such as that for FTP, admits the related connections of a flow. After a failover to a firewall without its module, these connections fail.',
+      'A conntrack helper, such as that for FTP, admits the related connections of a flow. With NAT it needs a second module, such as nf_nat_ftp. After a failover to a firewall without one of them, these connections fail.',
     remedy:
       'Load the same modules on all firewalls, also in /etc/modules-load.d. If the difference is intended, add `helpers` to comparison.ignore.',
     risksSessions: true,
