@@ -52,6 +52,21 @@ describe('an idle cluster', () => {
   });
 });
 
+it('M11: a standby whose proof keeps failing is not ready, and still takes over', () =>
+  withCluster({ firewalls: 2 }, async (cluster) => {
+    const [master, standby] = cluster.firewalls;
+    const traffic = await cluster.openSessions({ sessions: 5 });
+    await standby.namespace.sysctl({ 'net.netfilter.nf_conntrack_events': 0 });
+    await expect
+      .poll(() => standby.raftwall.status(), { timeout: 25_000, interval: 500 })
+      .toMatchObject({ ready: false, notReadyReason: expect.stringContaining('proof') });
+    expect(cluster.holder).toBe(master);
+    await master.powerLoss();
+    await traffic.mark();
+    await cluster.waitTakeover(master);
+    await traffic.assertSurvival();
+  }));
+
 it('G1 replication goes on with member interfaces at MTU 9000 and their switch at 1500', async () => {
   const jumbo = async ({ firewalls }: Cluster) => {
     for (const { namespace } of firewalls)

@@ -54,6 +54,7 @@ type OwnParts =
   | 'allVips'
   | 'floating'
   | 'probeBudget'
+  | 'proofFailure'
   | 'restorePhase'
   | 'isMasterBeside';
 
@@ -102,6 +103,7 @@ export class Firewall {
       allVips: () => this.options.domain.virtualAddresses,
       floating: () => this.ownAddresses.current.floating,
       probeBudget: new ProbeBudget(),
+      proofFailure: () => this.proof.answers.lastingFailure,
       restorePhase: () => this.restore?.phase ?? 'none',
       ...{
         dataThread,

@@ -31,10 +31,11 @@ export function makeProofParts(
   const onDifference = (): void => {
     for (const { parts } of groups) parts.reconciler.pace.doubt();
   };
+  const isReady = (): boolean => groups.some(isStandby);
   return {
     synthetic,
     prover,
-    answers: new ProofAnswers(node, { ...context, synthetic, kernelIndex, onDifference }),
+    answers: new ProofAnswers(node, { ...context, synthetic, kernelIndex, isReady, onDifference }),
   };
 }
 

@@ -53,6 +53,8 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   /** This firewall's addresses that it has had only as MASTER. */
   readonly floating: () => readonly string[];
   readonly probeBudget: ProbeBudget;
+  /** Why the proofs of this firewall's kernel have been failing for a while. */
+  readonly proofFailure: () => string | null;
   readonly restorePhase: () => RestorePhase;
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;

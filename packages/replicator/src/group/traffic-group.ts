@@ -453,6 +453,7 @@ export class TrafficGroup {
       areHooksChecked: hooksWatch.isChecked,
       shortage: this.parts.room.shortage,
       sharedStateLack: this.#context.sharedStateLack?.(this.isReady) ?? null,
+      proofFailure: this.#context.proofFailure(),
       restore: this.#context.restorePhase(),
       joinBar: this.#context.joinBar?.() ?? null,
       failedMove: moveBars?.failure ?? null,

@@ -7,13 +7,21 @@ import { isStray } from '../flows/stray-entry.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import type { KernelView } from '../ports.ts';
-import { encodeProofMessage, proofDeadlineMs, StandbyState } from './proof-messages.ts';
+import { LastingFailure } from './lasting-failure.ts';
+import {
+  encodeProofMessage,
+  proofDeadlineMs,
+  StandbyState,
+  stateFailures,
+} from './proof-messages.ts';
 import type { SyntheticEntry } from './synthetic-entry.ts';
 
 export interface ProofAnswersDependencies extends NodeContext {
   readonly kernel: KernelView;
   readonly synthetic: SyntheticEntry;
   readonly kernelIndex: () => number;
+  /** It is a ready standby. Any other firewall does not claim to have the flows. */
+  readonly isReady: () => boolean;
   /** The kernel differs from the table, so the next periodic resync has to read all of it. */
   readonly onDifference: () => void;
 }
@@ -32,6 +40,7 @@ export class ProofAnswers {
   readonly #row = new FlowRecord();
   /** Replicated entries that another program has changed. They are compared with the table until they agree. */
   readonly #changed = new Set<FlowRecord>();
+  readonly #failure = new LastingFailure();
   #requests = 0;
   #busySinceMs = 0;
   #deletes = { count: 0, atMs: Number.NEGATIVE_INFINITY };
@@ -46,6 +55,11 @@ export class ProofAnswers {
       this.#requests > 0 &&
       this.#dependencies.clock.nowMs() - this.#busySinceMs > proofDeadlineMs / 2
     );
+  }
+
+  /** Why this standby is not ready, or null. */
+  get lastingFailure(): string | null {
+    return this.#failure.textAt(this.#dependencies.clock.nowMs());
   }
 
   /** Twice a second. */
@@ -80,10 +94,33 @@ export class ProofAnswers {
       const row = operations[1 + at] === 1 ? null : this.#rowOf(flow);
       return row !== null && this.#wouldCarry(row, flow);
     };
-    if (isChanged || flows.some(isLacking)) this.#dependencies.onDifference();
+    const lacking = flows.filter(isLacking);
+    if (isChanged || lacking.length > 0) this.#dependencies.onDifference();
     operations[0] = isWritten ? this.#state(sequence, isChanged) : StandbyState.refusing;
     const answer = { kind: PeerMessageKind.proofAnswer, node: this.#node, id, sequence };
     consensus.sendDirect(node, encodeProofMessage({ ...answer, operations }));
+    await this.#noteResult(operations[0], lacking);
+  }
+
+  /** A kernel that is behind the log has its own rule. */
+  async #noteResult(state: number, lacking: readonly FlowFields[]): Promise<void> {
+    const { kernel, clock, isReady } = this.#dependencies;
+    if (!isReady() && this.lastingFailure === null) return;
+    const { overdue } = this.#failure;
+    const wrong = new Set(overdue.filter((it) => this.#isOpenRow(it)));
+    if (wrong.size > 0) {
+      await kernel.lookup(overdue, 'original', (at, entry) => {
+        const row = this.#rowOf(entry);
+        if (row && this.#wouldCarry(entry, row)) wrong.delete(overdue[at]!);
+      });
+    }
+    const failure = state === StandbyState.behind ? null : (stateFailures[state]?.failure ?? null);
+    this.#failure.note(failure, [...lacking, ...wrong], clock.nowMs());
+  }
+
+  #isOpenRow(flow: FlowFields): boolean {
+    const row = this.#rowOf(flow);
+    return row !== null && !isClosedTcp(row);
   }
 
   async #hasChangedEntries(): Promise<boolean> {

@@ -29,6 +29,23 @@ export interface ProofFailure {
   readonly failure: string;
 }
 
+export const stateFailures: Readonly<Record<number, ProofFailure>> = {
+  [StandbyState.refusing]: { reason: 'refusing', failure: 'its kernel refuses new entries' },
+  [StandbyState.noEvents]: {
+    reason: 'no-events',
+    failure: 'its conntrack events are lost or late',
+  },
+  [StandbyState.deleted]: {
+    reason: 'foreign-writes',
+    failure: 'another program deletes its conntrack entries',
+  },
+  [StandbyState.changed]: {
+    reason: 'foreign-writes',
+    failure: 'another program has changed its conntrack entries',
+  },
+  [StandbyState.behind]: { reason: 'behind', failure: 'its kernel is seconds behind the log' },
+};
+
 /** A flow that takes longer counts as missing. */
 export const proofDeadlineMs = 1_000;
 

@@ -11,6 +11,7 @@ import {
   type ProofFailure,
   proofDeadlineMs,
   StandbyState,
+  stateFailures,
 } from './proof-messages.ts';
 
 export interface StandbyProofDependencies extends NodeContext {
@@ -30,23 +31,6 @@ export interface Round {
 
 const missingMax = 8;
 const pauseMsMax = 100;
-
-const stateFailures: Readonly<Record<number, ProofFailure>> = {
-  [StandbyState.refusing]: { reason: 'refusing', failure: 'its kernel refuses new entries' },
-  [StandbyState.noEvents]: {
-    reason: 'no-events',
-    failure: 'its conntrack events are lost or late',
-  },
-  [StandbyState.deleted]: {
-    reason: 'foreign-writes',
-    failure: 'another program deletes its conntrack entries',
-  },
-  [StandbyState.changed]: {
-    reason: 'foreign-writes',
-    failure: 'another program has changed its conntrack entries',
-  },
-  [StandbyState.behind]: { reason: 'behind', failure: 'its kernel is seconds behind the log' },
-};
 
 /** Checks the kernel of one other firewall, and keeps the result. */
 export class StandbyProof {

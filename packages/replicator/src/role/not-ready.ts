@@ -15,6 +15,7 @@ export type NotReadyReason =
   | 'split-brain'
   | 'no-capacity'
   | 'shared-state'
+  | 'proof'
   | 'path'
   | 'path-pending'
   | 'path-flapping'
@@ -144,17 +145,22 @@ export function awaitsPaths(options: RoleOptions, facts: Facts): boolean {
   return facts.reach?.isPending === true && otherActiveOf(options, facts) !== null;
 }
 
-export function impairmentOf({
-  missingHooks,
-  shortage,
-  sharedStateLack,
-  vrrp,
-}: Facts): NotReady | null {
+export function impairmentOf(facts: Facts): NotReady | null {
+  const { missingHooks, shortage, sharedStateLack, vrrp } = facts;
   if (missingHooks !== null) return missingHooks;
   if (shortage !== null) return { reason: 'no-capacity', text: shortage };
   return sharedStateLack && !vrrp.mastering
     ? { reason: 'shared-state', text: sharedStateLack }
-    : null;
+    : proofFaultOf(facts);
+}
+
+/**
+ * A failed proof never moves traffic. So it does not count on a MASTER, or where standbys forward.
+ * Nor does it keep the traffic on a MASTER with a dead path.
+ */
+function proofFaultOf({ proofFailure, vrrp, needsActiveNode, reach }: Facts): NotReady | null {
+  const isExempt = vrrp.mastering || needsActiveNode || reach?.isActiveFailing === true;
+  return proofFailure && !isExempt ? { reason: 'proof', text: proofFailure } : null;
 }
 
 export function gapOf(

@@ -236,6 +236,8 @@ export interface Facts {
   readonly shortage: string | null;
   /** Why it lacks the cluster settings or the elements of a set. That never moves the VIPs away. */
   readonly sharedStateLack?: string | null;
+  /** Why its proofs have been failing for a while. */
+  readonly proofFailure?: string | null;
   /** Why a firewall that has joined must not take traffic yet. */
   readonly joinBar?: string | null;
   /** Why the last move to this firewall has failed. */

@@ -164,6 +164,45 @@ describe('the proof', () => {
     expect(proofOf(site.fw3, 'fw2').state).toBe('fresh');
   });
 
+  it.each([
+    ['its kernel emits no events', (kernel) => vi.spyOn(kernel, 'emit').mockReturnValue(undefined)],
+    [
+      'one flow among many is missing',
+      (kernel) => {
+        const before = kernel.refuses;
+        kernel.refuses = (_, flow) => Number(flow.originalL4 >>> 16 === 5_000);
+        return { mockRestore: () => Object.assign(kernel, { refuses: before }) };
+      },
+    ],
+  ])('M11: a standby is not ready while %s, and does not flap', async (_, inject) => {
+    const { clock, fw1, fw2, fw3 } = await clusterWith(100);
+    const fault = inject(fw2.node.kernel);
+    fw1.node.kernel.born(nat(5_000));
+    await clock.advance(10_000);
+    expect(fw2.admin.status().ready).toBe(true);
+    await clock.advance(12_000);
+    for (let second = 0; second < 40; second += 1) {
+      expect(fw2.admin.status().notReadyReason).toMatch(/^its proof keeps failing/);
+      await clock.advance(1_000);
+    }
+    expect([fw1, fw3].map(({ admin }) => admin.status().ready)).toEqual([true, true]);
+    fault.mockRestore();
+    await clock.advance(45_000);
+    expect(fw2.admin.status().ready).toBe(true);
+  });
+
+  it.each([
+    ['one delete by another program', ({ fw2 }) => fw2.node.kernel.deletedBy(4_711, nat(2))],
+    ['a fault of the active kernel', ({ fw1 }) => silence(fw1)],
+  ])('M11: a standby stays ready after %s', async (_, inject) => {
+    const site = await clusterWith(5);
+    inject(site);
+    for (let second = 0; second < 25; second += 1) {
+      await site.clock.advance(1_000);
+      expect(site.fw2.admin.status().ready).toBe(true);
+    }
+  });
+
   it('measures the delay of a new flow', async () => {
     const { clock, fw1, fw2 } = await clusterWith(0);
     const execute = fw2.node.kernel.execute.bind(fw2.node.kernel);

@@ -54,6 +54,10 @@ const readinessReasons: Readonly<Record<NotReadyReason, Partial<ProblemKind>>> =
   'no-capacity': {
     remedy: 'Raise nf_conntrack_max on that firewall, and kernel.maxEntries if you have set it.',
   },
+  proof: {
+    remedy:
+      'Stop other programs that change the conntrack table there, check that nf_conntrack_events is 1, and read `dmesg`. The firewall becomes ready when its proof passes.',
+  },
   'shared-state': {
     remedy:
       'Declare each replicated set there as on the active firewall, and wait until it is filled.',
