@@ -306,7 +306,7 @@ export class Reach {
     const role = this.#hasRole ? 'master' : standbyRole;
     // A drill may give the role back before the next round has read the answers.
     const unproven = role === 'master' ? [] : this.#takeovers.unprovenLinks(nowMs);
-    if (unproven.length > 0) this.#takeovers.onAnswers(network.answers(unproven));
+    if (unproven.length > 0) this.#takeovers.onAnswers(network.answers(unproven), nowMs);
     this.#takeovers.setRole(role, gaps, nowMs);
     this.#takeovers.advance(nowMs);
     this.#alarm.set(this.#takeovers.dueAtMs);
