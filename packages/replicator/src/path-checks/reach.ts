@@ -23,7 +23,6 @@ import {
   hearingAsActive,
   isLinkProven,
   linkFinding,
-  linkGaps,
   versusActive,
 } from './link-results.ts';
 import { type LinkTargets, noTargets, targetsOf, withOwnGateways } from './link-targets.ts';
@@ -41,7 +40,8 @@ import type { Network, TakeoverAdditions } from './network.ts';
 import { beatMs, replyMs, retryMs, roundMs } from './pace.ts';
 import { ReachPeers } from './reach-peers.ts';
 import { StandbyRoutes } from './standby-routes.ts';
-import { type Gap, partName, Takeovers, type TakeoversDependencies } from './takeovers.ts';
+import { Takeovers, type TakeoversDependencies } from './takeovers.ts';
+import { TrafficEvidence } from './traffic-evidence.ts';
 
 /** How long a standby waits for the paths of an active node. One that sends nothing at all has the checks off. */
 const awaitMs = { silent: 1_000, otherwise: 10_000 } as const;
@@ -75,6 +75,7 @@ export class Reach {
   readonly #peers: ReachPeers;
   readonly #neighbors: NeighborChecks;
   readonly #takeovers: Takeovers;
+  readonly #traffic: TrafficEvidence;
   readonly #memos = {
     layout: new Memo<Layout>(),
     targets: new Memo<LinkTargets>(),
@@ -96,7 +97,6 @@ export class Reach {
   /** A standby has asked for all paths. */
   #isAsked = false;
   #vrrpSinceMs = 0;
-  #forwarded = { packets: 0, dueAtMs: 0 };
   #situation: string | null = null;
   #isRunning = false;
   #lastError = '';
@@ -110,6 +110,12 @@ export class Reach {
     this.#neighbors = new NeighborChecks(dependencies);
     this.#takeovers = new Takeovers({ ...dependencies, onError: (it) => this.#onError(it) });
     this.#standbyRoutes = new StandbyRoutes(dependencies.network);
+    this.#traffic = new TrafficEvidence({
+      ...dependencies,
+      neighbors: this.#neighbors,
+      takeovers: this.#takeovers,
+      routeGaps: () => this.#standbyRoutes.gaps,
+    });
   }
 
   /** As in `Takeovers`. */
@@ -296,19 +302,7 @@ export class Reach {
   }
 
   #followRole(nowMs: number): void {
-    const { activity, network } = this.#dependencies;
-    const isScripted = activity.state === 'BACKUP' && network.additions().hasBackupScript;
-    const standbyRole = isScripted ? 'backup' : 'other';
-    const gaps = (): Gap[] => [
-      ...this.#standbyRoutes.gaps,
-      ...linkGaps(this.#neighbors.links.values()),
-    ];
-    const role = this.#hasRole ? 'master' : standbyRole;
-    // A drill may give the role back before the next round has read the answers.
-    const unproven = role === 'master' ? [] : this.#takeovers.unprovenLinks(nowMs);
-    if (unproven.length > 0) this.#takeovers.onAnswers(network.answers(unproven), nowMs);
-    this.#takeovers.setRole(role, gaps, nowMs);
-    this.#takeovers.advance(nowMs);
+    this.#traffic.followRole(this.#hasRole, nowMs);
     this.#alarm.set(this.#takeovers.dueAtMs);
   }
 
@@ -321,7 +315,7 @@ export class Reach {
     const isWhole = this.#isAsked && this.#dependencies.isCaptured();
     const paths = this.#activeSide?.advance(layout, isWhole, nowMs) ?? null;
     this.#followPlan(layout, nowMs);
-    this.#followTraffic(layout, nowMs);
+    this.#traffic.followTraffic(layout, nowMs);
     const { doubts, evidence } = this.#neighbors.advance(nowMs);
     this.#conclude(layout, nowMs);
     if (doubts.length > 0) peers.send(peers.all.keys(), { kind: 'doubts', doubts });
@@ -335,22 +329,6 @@ export class Reach {
       this.#neighbors.hurry((it) => nowMs - it.probedAtMs >= beatMs && it.silence.misses === 0);
     this.#alarm.set(this.#neighbors.dueAtMs(nowMs));
     this.#alarm.set(this.#activeSide?.dueAtMs(nowMs) ?? never);
-  }
-
-  #followTraffic(layout: Layout, nowMs: number): void {
-    const { network, forwardedPackets } = this.#dependencies;
-    const links = [...this.#neighbors.doubtedLinks, ...this.#takeovers.unprovenLinks(nowMs)];
-    const answers = network.answers(links);
-    this.#neighbors.onAnswers(answers, layout, nowMs);
-    this.#takeovers.onAnswers(answers, nowMs);
-    if (nowMs < this.#forwarded.dueAtMs) return;
-    const packets = layout.isMaster ? forwardedPackets() : 0;
-    this.#neighbors.setBusy(packets > this.#forwarded.packets);
-    this.#forwarded = { packets, dueAtMs: nextBeatMs(nowMs, roundMs) };
-    const tunnels = [...this.#neighbors.links.values()].filter((it) => it.link.isTunnel);
-    const heard = tunnels.filter((it) => it.isHeard).map((it) => partName.replies(it.link.name));
-    this.#takeovers.notePresent(heard, nowMs);
-    this.#takeovers.save();
   }
 
   #followActive(nowMs: number): void {
