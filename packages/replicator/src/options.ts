@@ -183,9 +183,15 @@ export interface HooksOptions {
   readonly intervalMs: number;
   /** A front end such as firewalld removes the rules before it loads the new ones. A MASTER waits this long for them. */
   readonly reloadMsMax: number;
+  /** The same while no stateful rule is left. It is shorter, because the resets that answer packets without NAT then pass. */
+  readonly flushedMsMax: number;
 }
 
-export const hooksDefaults: HooksOptions = { intervalMs: 1_000, reloadMsMax: 3_000 };
+export const hooksDefaults: HooksOptions = {
+  intervalMs: 1_000,
+  reloadMsMax: 3_000,
+  flushedMsMax: 1_500,
+};
 
 export interface ReconcilerOptions {
   /** Pause between two background rounds, in milliseconds. */

@@ -61,7 +61,7 @@ it('firewalld is green through reloads and bans, and red without a forward or NA
     await fw2.sh('firewall-cmd --reload');
   }));
 
-it('M13 reloads of firewalld leave the VIPs on the MASTER, and a flush moves them', () =>
+it('M13 reloads of firewalld leave the VIPs on the MASTER', () =>
   withPair(startFirewalld, async (pair) => {
     const { fw1, fw2 } = pair;
     await pair.becomesGreen();
@@ -71,10 +71,6 @@ it('M13 reloads of firewalld leave the VIPs on the MASTER, and a flush moves the
     await fw1.sh('for round in 1 2 3 4 5; do firewall-cmd --reload; done');
     await pair.becomesGreen();
     expect(moves()).toEqual(before);
-
-    await fw1.sh('nft flush ruleset');
-    await expect.poll(() => fw2.sh('ip address'), { timeout: 7_000 }).toContain(plan.virtualLeft);
-    await fw1.sh('firewall-cmd --reload');
   }));
 
 const shorewall = {

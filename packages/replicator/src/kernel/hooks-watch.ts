@@ -57,8 +57,8 @@ export class HooksWatch {
   #answeredForMs = Number.NEGATIVE_INFINITY;
   /** null: no look has succeeded. */
   #hooks: KernelHooks | null = null;
-  /** Until then, the rules that have vanished may be in a reload. null: none are missing, or they were never loaded. */
-  #reloadEndMs: number | null = null;
+  /** When the rules were found missing. null: none are missing, or they were never loaded. */
+  #vanishedAtMs: number | null = null;
   #isLooking = false;
   #hasLooked = false;
 
@@ -105,7 +105,10 @@ export class HooksWatch {
 
   /** Only a look that begins after the deadline ends it, so a stalled daemon does not act on an old result. */
   get #isReloading(): boolean {
-    return this.#reloadEndMs !== null && this.#answeredForMs < this.#reloadEndMs;
+    if (this.#vanishedAtMs === null) return false;
+    const { flushedMsMax, reloadMsMax } = this.#options;
+    const isFlushed = this.#lackOf(this.#examples)?.reason === 'no-tracking';
+    return this.#answeredForMs < this.#vanishedAtMs + (isFlushed ? flushedMsMax : reloadMsMax);
   }
 
   #lackOf(examples: readonly Example[]): KernelLack | null {
@@ -132,8 +135,8 @@ export class HooksWatch {
     this.#isLooking = false;
     this.#hasLooked = true;
     this.#answeredForMs = this.#lookedAtMs;
-    if (this.#lackOf(this.#examples) === null) this.#reloadEndMs = null;
-    else if (hadRules) this.#reloadEndMs = this.#lookedAtMs + this.#options.reloadMsMax;
+    if (this.#lackOf(this.#examples) === null) this.#vanishedAtMs = null;
+    else if (hadRules) this.#vanishedAtMs = this.#lookedAtMs;
     const now = this.lack;
     if (now?.reason === before?.reason) return;
     this.#dependencies.wake();

@@ -184,11 +184,11 @@ describe('K15 hooks', () => {
   });
 
   it.each([
-    ['NAT chain', tracking],
-    ['rules', off],
+    ['NAT chain', tracking, 2_500],
+    ['rules', off, 1_000],
   ])(
     'M13 a MASTER stays through reloads without its %s, and yields after a flush',
-    async (_, ipv4) => {
+    async (_, ipv4, gapMs) => {
       const cluster = await activeCluster();
       const fw1 = cluster.node('fw1');
       fw1.kernel.born(flowOf({ natTo: '192.168.1.100', status: established | Status.srcNat }));
@@ -203,11 +203,11 @@ describe('K15 hooks', () => {
         }
       };
       for (let reloads = 0; reloads < 4; reloads += 1) {
-        await run({ ...loaded, ipv4 }, 2_500);
+        await run({ ...loaded, ipv4 }, gapMs);
         await run(loaded, 500);
       }
       expect([...values]).toEqual([1]);
-      await run({ ...loaded, ipv4 }, 4_300);
+      await run({ ...loaded, ipv4 }, gapMs + 1_800);
       expect(fw1.trackFile).toBe(0);
       expect(reasonOf(fw1)).toMatch(/load the firewall's rules/);
     },
