@@ -41,7 +41,8 @@ export class PacketMeter {
 
   /** No packet has passed lately, not even since the last count. */
   get isIdle(): boolean {
-    return this.#hasRate && !this.forwards && this.#packets === this.#dependencies.kernel.forwardedPackets();
+    const wasIdle = this.#hasRate && !this.forwards;
+    return wasIdle && this.#packets === this.#dependencies.kernel.forwardedPackets();
   }
 
   get packetsPerSecond(): number {

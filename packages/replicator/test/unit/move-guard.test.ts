@@ -41,7 +41,7 @@ async function guarded({ problems = [], result = 'passed', mustReturn = result =
   };
   /** @returns the error's message, or null */
   const run = async (command) => {
-    let outcome;
+    let outcome: string | null | undefined;
     command(admins).then(
       () => (outcome = null),
       (error) => (outcome = error.message),

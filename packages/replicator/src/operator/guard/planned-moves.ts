@@ -21,7 +21,7 @@ import { busyError } from './move-guard.ts';
 import { differenceOf } from './worse-target.ts';
 
 /** What the daemon lends to the guard of moves. */
-export interface GuardSources {
+interface GuardSources {
   readonly bars: MoveBars;
   readonly comparison: Comparison;
 }
