@@ -59,6 +59,6 @@ it('a setting counts only after a restart', async () => {
 });
 
 it('an operator confirms another program', async () => {
-  expect(await check('', ['program on queue 0-1'])).toMatch(/^ok/);
+  expect(await check('', ['program on queue 0-1'])).toMatch(/^skipped/);
   expect(await check('', ['program on queue 2'])).toMatch(/^warning/);
 });

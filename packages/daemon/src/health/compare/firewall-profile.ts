@@ -2,14 +2,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
-import type { VirtualAddress } from '@raftwall/keepalived/conf';
+import type { KeepalivedConf, VirtualAddress } from '@raftwall/keepalived/conf';
 import { hasRouted } from '@raftwall/netlink';
 import { tablesOf } from '../../rules/rule-lines.ts';
 import type { RulesetWatch } from '../../rules/ruleset-watch.ts';
 import { sourceNatFacts } from '../../rules/source-nat-facts.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import { coalesced, inSlices, PollPace } from '../../runtime/pacing.ts';
-import type { JoinedVrrp } from '../../vrrp/vrrp.ts';
 import { wholeView } from './forwarded-views.ts';
 import { ForwardedWatch } from './forwarded-watch.ts';
 import { loadedHelpers, loadedNatHelpers } from './helper-modules.ts';
@@ -27,7 +26,10 @@ import { vipInterfaces } from './vip-interfaces.ts';
 
 export interface FirewallSources {
   readonly ruleset: RulesetWatch;
-  readonly vrrp: Pick<JoinedVrrp, 'vips' | 'lastConf'>;
+  readonly vrrp: {
+    vips(): readonly VirtualAddress[] | null;
+    lastConf(): KeepalivedConf | null;
+  };
 }
 
 /** How the other members affect this profile. */
