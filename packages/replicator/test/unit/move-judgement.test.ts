@@ -12,6 +12,8 @@ interface Story {
   readonly returned?: Packets;
   readonly sessions?: number;
   readonly isTcp?: boolean;
+  /** So many of the sessions, the first, are UDP anyway. */
+  readonly udpSessions?: number;
   readonly mover?: Mover;
   readonly hookMs?: number;
   readonly targetAnswersMs?: number;
@@ -28,7 +30,9 @@ const hosts = ['client', 'server'].map((address) => ({ address, port: 9 }));
 async function judge(story: Story) {
   const { sessions = 10, isTcp = true, mover = 'vrrp', returned = 'oo', hookMs = 0 } = story;
   const { targetAnswersMs = Infinity, targetKeepsMs = Infinity } = story;
-  const each = <T>(make: () => T) => Array.from({ length: sessions }, make);
+  const each = <T>(make: (at: number) => T) =>
+    Array.from({ length: sessions }, (_, at) => make(at));
+  const hasTcp = (at: number) => isTcp && at >= (story.udpSessions ?? 0);
   const counts = { origin: each(noCounts), target: each(noCounts) };
   let nowMs = -1_500;
   let packetsOf = (at: number) => (nowMs <= 0 ? 'oo' : story.moved(nowMs, at));
@@ -41,15 +45,15 @@ async function judge(story: Story) {
     it.forwarded += 1;
     if (packets.endsWith('c')) it.closed += 1;
     it.exit = [isOrigin ? 'wan' : 'eno1', 'lan'][side];
-    if (isTcp) it.acked = packets.endsWith('r') ? Math.max(1, it.acked) : it.acked + 1;
+    if (hasTcp(at)) it.acked = packets.endsWith('r') ? Math.max(1, it.acked) : it.acked + 1;
   };
   const watch = new SessionWatch(
     { origin: 'fw1', target: 'fw2', mover },
     each(
-      () =>
+      (at) =>
         ({
           family: 'ipv4',
-          isTcp,
+          isTcp: hasTcp(at),
           interfaces: ['lan', 'wan'],
           hosts,
           isService: story.isService,
@@ -133,6 +137,7 @@ describe("a move's traffic", () => {
       /on wan .* virtual MAC/,
     ],
     ['only retransmissions in both directions', { moved: () => 'ttr' }, /stalled on fw2/],
+    ['the same beside a UDP session', { moved: () => 'ttr', udpSessions: 1 }, /stalled on fw2/],
     [
       'unanswered new connections',
       { moved: () => 't-r', sessions: 1, isService: true },

@@ -187,9 +187,11 @@ export class Judgement {
   #silentOf(ends: readonly End[]): readonly End[] {
     if (!this.#isPauseOver) return [];
     const unanswered = this.#unansweredOf(ends);
-    if (unanswered.length > 0 || ends.some(({ session }) => session.hasContinued))
-      return unanswered;
-    const silent = ends.filter(({ session }) => session.isSilent(this.#round));
+    const continued = ends.filter(({ session }) => session.hasContinued);
+    if (unanswered.length > 0 || continued.some(isTcp)) return unanswered;
+    // A datagram may still be lost behind the target. So it is no evidence against TCP's missing acknowledgements.
+    const doubted = continued.length > 0 ? ends.filter(isTcp) : ends;
+    const silent = doubted.filter(({ session }) => session.isSilent(this.#round));
     const isCleared = silent.some(({ session, side }) => session.isOneWay(opposite(side)));
     const isSuspect = silent.some(({ session, side }) => session.isOneWay(side));
     return weightOf(silent) > coincidenceMax && (isSuspect || !isCleared) ? silent : [];
@@ -199,6 +201,10 @@ export class Judgement {
 /** A service counts for several sessions, because each of its connections has failed. */
 function weightOf(ends: readonly End[]): number {
   return ends.reduce((sum, it) => sum + (it.session.live.isService ? coincidenceMax + 1 : 1), 0);
+}
+
+function isTcp({ session }: End): boolean {
+  return session.live.isTcp;
 }
 
 function farEnd({ session, side }: End): End {
