@@ -13,7 +13,7 @@ export function actionEvent(action: Action, node: string): NewEvent {
     case 'undrain':
       return { kind: 'drain', atMs, message: `An operator returned ${node} to service.` };
     case 'move':
-      return moveEvent(action, node);
+      return moveEvent(action);
     case 'failback-waits': {
       const { origin, difference } = action;
       const message = `${node} leaves the traffic on ${origin} while they differ. ${difference}`;
@@ -36,8 +36,8 @@ export function authorText(by: string | null): string {
   return by === 'local administrator' ? 'The local administrator' : `The API token ${by}`;
 }
 
-function moveEvent(action: Action & { kind: 'move' }, origin: string): NewEvent {
-  const { atMs, move, target, result, message, isUndone } = action;
+function moveEvent(action: Action & { kind: 'move' }): NewEvent {
+  const { atMs, move, origin, target, result, message, isUndone } = action;
   const results = { passed: 'worked', failed: 'failed', untested: 'could not be judged' };
   const undone = isUndone ? `, and the traffic returned to ${origin}` : '';
   return {

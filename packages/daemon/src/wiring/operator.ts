@@ -217,7 +217,7 @@ export class OperatorParts {
           void joinGate.check(watch.status, comparison, admin.board.reportOf(node.id)?.problems);
         if (watch.status) this.#trial?.poll(watch.status);
         this.enrollment?.poll();
-        admin.failbacks?.check();
+        admin.checkMoves();
       },
       sendNote: () => tcp.sendNote(),
       onStatus: (status) => timeline.check(status, admin),

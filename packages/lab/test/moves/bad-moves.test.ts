@@ -59,6 +59,14 @@ it.for(faults)('a failback is undone, and not repeated, if %s', ([, fault]) =>
     await fault.end(cluster, preferred);
     await other.powerLoss();
     await sessions.assertSurvival();
+    await expect
+      .poll(() => judgedMoves(preferred), { timeout: 10_000 })
+      .toContainEqual(
+        expect.objectContaining({
+          message:
+            'The move to fw1 (failover) worked. Hosts on eth0 and eth1 answered TCP traffic.',
+        }),
+      );
   }),
 );
 

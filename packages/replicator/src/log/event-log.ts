@@ -22,12 +22,13 @@ interface Deleted {
   readonly sample: readonly string[];
 }
 
-/** What an operator or another program has done on this node, and what became of a planned move. The daemon stores it in the timeline. */
+/** What an operator or another program has done on this node, and what became of a move. The daemon stores it in the timeline. */
 export type Action = { readonly atMs: number } & (
   | { readonly kind: 'drain' | 'undrain' }
   | {
       readonly kind: 'move';
-      readonly move: 'transfer' | 'drain' | 'failback' | 'drill';
+      readonly move: 'transfer' | 'drain' | 'failback' | 'drill' | 'failover';
+      readonly origin: string;
       readonly target: string;
       readonly result: 'passed' | 'failed' | 'untested';
       readonly message: string;

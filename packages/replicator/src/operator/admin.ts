@@ -39,6 +39,7 @@ import { NewestFlows } from './flows/newest-flows.ts';
 import { Failbacks } from './guard/failbacks.ts';
 import { MoveGuard, type MoveGuardDependencies } from './guard/move-guard.ts';
 import { PlannedMoves } from './guard/planned-moves.ts';
+import { UnplannedMoves } from './guard/unplanned-moves.ts';
 import type { AdministeredNode } from './member/administered-node.ts';
 import { Owners } from './member/owners.ts';
 import { isOnItsOwn, requireQuorum, throughLog } from './member/quorum.ts';
@@ -48,7 +49,7 @@ import { type HealthSources, StatusBoard } from './status/status-board.ts';
 
 export type AdminOptions = SwitchoverOptions;
 
-interface AdminSources extends HealthSources, Pick<MoveGuardDependencies, 'watchTraffic'> {
+export interface AdminSources extends HealthSources, Pick<MoveGuardDependencies, 'watchTraffic'> {
   /** Those that the role machine reads. Without them or the comparison, only a drill is judged. */
   readonly moveBars?: MoveBars;
   /** Stores whether the node is to start drained. */
@@ -64,7 +65,6 @@ const reportMs = 600;
 /** What people may ask of a running node and have it do. */
 export class Admin implements AdminPort {
   readonly board: StatusBoard;
-  readonly failbacks: Failbacks | null;
   readonly #options: AdminOptions;
   readonly #node: AdministeredNode;
   readonly #listing: FlowListing;
@@ -73,6 +73,8 @@ export class Admin implements AdminPort {
   readonly #orders: ClusterOrders;
   readonly #switchover: Switchover;
   readonly #moves: PlannedMoves;
+  readonly #failbacks: Failbacks | null;
+  readonly #unplannedMoves: UnplannedMoves;
   readonly #drill: Drill;
   readonly #sources: AdminSources | undefined;
   readonly #explainer: Explainer;
@@ -107,13 +109,20 @@ export class Admin implements AdminPort {
     });
     this.#moves = moves;
     this.#drill = new Drill(node, { ...shared, probe, guard, moves });
-    this.failbacks = bars
+    this.#unplannedMoves = new UnplannedMoves(node);
+    this.#failbacks = bars
       ? new Failbacks(node, { bars, moves, isGuarding: () => guard.isBusy })
       : null;
   }
 
   status(): NodeStatus {
     return this.board.status();
+  }
+
+  /** Follows the moves that no command has begun. Call it regularly. */
+  checkMoves(): void {
+    this.#failbacks?.check();
+    this.#unplannedMoves.check();
   }
 
   waitForNewFlows(isLocal: boolean): Promise<void> {

@@ -68,6 +68,7 @@ export class Reach {
   facts: ReachFacts = { isPending: true, failure: null, successors: [], versusActive: 'unknown' };
   failures: readonly Compared[] = [];
   readonly masterFault: MasterFault = new MasterFault();
+  readonly traffic: TrafficEvidence;
   readonly #node: string;
   readonly #group: string;
   readonly #dependencies: ReachDependencies;
@@ -75,7 +76,6 @@ export class Reach {
   readonly #peers: ReachPeers;
   readonly #neighbors: NeighborChecks;
   readonly #takeovers: Takeovers;
-  readonly #traffic: TrafficEvidence;
   readonly #memos = {
     layout: new Memo<Layout>(),
     targets: new Memo<LinkTargets>(),
@@ -110,7 +110,7 @@ export class Reach {
     this.#neighbors = new NeighborChecks(dependencies);
     this.#takeovers = new Takeovers({ ...dependencies, onError: (it) => this.#onError(it) });
     this.#standbyRoutes = new StandbyRoutes(dependencies.network);
-    this.#traffic = new TrafficEvidence({
+    this.traffic = new TrafficEvidence({
       ...dependencies,
       neighbors: this.#neighbors,
       takeovers: this.#takeovers,
@@ -302,7 +302,7 @@ export class Reach {
   }
 
   #followRole(nowMs: number): void {
-    this.#traffic.followRole(this.#hasRole, nowMs);
+    this.traffic.followRole(this.#hasRole, nowMs);
     this.#alarm.set(this.#takeovers.dueAtMs);
   }
 
@@ -315,7 +315,7 @@ export class Reach {
     const isWhole = this.#isAsked && this.#dependencies.isCaptured();
     const paths = this.#activeSide?.advance(layout, isWhole, nowMs) ?? null;
     this.#followPlan(layout, nowMs);
-    this.#traffic.followTraffic(layout, nowMs);
+    this.traffic.followTraffic(layout, nowMs);
     const { doubts, evidence } = this.#neighbors.advance(nowMs);
     this.#conclude(layout, nowMs);
     if (doubts.length > 0) peers.send(peers.all.keys(), { kind: 'doubts', doubts });

@@ -21,9 +21,21 @@ export interface TrafficEvidenceDependencies {
 export class TrafficEvidence {
   readonly #dependencies: TrafficEvidenceDependencies;
   #forwarded = { packets: 0, dueAtMs: 0 };
+  /** The interfaces on which a host has answered; null while nobody asks. */
+  #answered: Set<string> | null = null;
 
   constructor(dependencies: TrafficEvidenceDependencies) {
     this.#dependencies = dependencies;
+  }
+
+  /** The checked interfaces, by whether a host has answered there since the first call. It costs time for each packet until `endWatch`. */
+  watchAnswers(): { answered: string[]; silent: string[] } {
+    this.#answered ??= new Set();
+    return { answered: [...this.#answered].sort(), silent: this.#silentLinks };
+  }
+
+  endWatch(): void {
+    this.#answered = null;
   }
 
   followRole(hasRole: boolean, nowMs: number): void {
@@ -40,7 +52,10 @@ export class TrafficEvidence {
 
   followTraffic(layout: Layout, nowMs: number): void {
     const { network, neighbors, takeovers, forwardedPackets } = this.#dependencies;
-    const answers = network.answers([...neighbors.doubtedLinks, ...takeovers.unprovenLinks(nowMs)]);
+    const links = [...neighbors.doubtedLinks, ...takeovers.unprovenLinks(nowMs)];
+    const answers = network.answers([...links, ...this.#silentLinks]);
+    for (const { link, address } of answers)
+      if (!layout.isOfCluster(address)) this.#answered?.add(link);
     neighbors.onAnswers(answers, layout, nowMs);
     takeovers.onAnswers(answers, nowMs);
     if (nowMs < this.#forwarded.dueAtMs) return;
@@ -51,5 +66,11 @@ export class TrafficEvidence {
     const heard = tunnels.filter((it) => it.isHeard).map((it) => partName.replies(it.link.name));
     takeovers.notePresent(heard, nowMs);
     takeovers.save();
+  }
+
+  get #silentLinks(): string[] {
+    const answered = this.#answered;
+    if (answered === null) return [];
+    return [...this.#dependencies.neighbors.links.keys()].filter((it) => !answered.has(it)).sort();
   }
 }

@@ -42,3 +42,9 @@ export const moveFailure = topic<string | null, boolean>(
   formats.json(),
   formats.json(),
 );
+
+/** To a target: whether the next move of these groups to it is one that its origin judges. */
+export const expectMove = topic<
+  { readonly groups: readonly string[]; readonly isExpected: boolean },
+  true
+>('move-expect', formats.json(), formats.json());

@@ -2,7 +2,14 @@ import { RefusalError } from '../../errors.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
 import type { Switchover } from '../changes/switchover.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
-import { beginMove, endMove, type MoveOutcome, type MovePlan, moveFailure } from './guard-topic.ts';
+import {
+  beginMove,
+  endMove,
+  expectMove,
+  type MoveOutcome,
+  type MovePlan,
+  moveFailure,
+} from './guard-topic.ts';
 import { MoveProgress } from './move-progress.ts';
 import type { TrafficWatch, WatchedMove } from './session-watch.ts';
 
@@ -63,6 +70,7 @@ export class MoveGuard {
     this.#isBusy = true;
     const progress = new MoveProgress(this.#node, plan);
     const watch = await this.#dependencies.watchTraffic?.(progress);
+    this.#announce(plan, plan.targets, true);
     progress.start();
     const finish = async (): Promise<MoveOutcome> => {
       try {
@@ -85,10 +93,13 @@ export class MoveGuard {
     const mustReturn = (await watch?.follow(() => progress.state)) ?? false;
     await progress.untilDecided();
     await ownReturn?.onJudged(mustReturn);
-    const { target } = progress;
-    if (!progress.hasMoved) return { target, hasReturned: false };
+    const { plan, target, hasMoved } = progress;
+    const unused = plan.targets.filter((it) => it !== target || !hasMoved);
+    this.#announce(plan, unused, false);
+    if (!hasMoved) return { target, hasReturned: false };
     const returns = mustReturn || ownReturn?.isAlways === true;
-    const moveBack = (): Promise<void> => ownReturn?.run() ?? this.#moveBack(progress.plan);
+    if (returns) this.#announce(plan, [this.#node.options.node], true);
+    const moveBack = (): Promise<void> => ownReturn?.run() ?? this.#moveBack(plan);
     const returnError = returns ? await errorOf(moveBack()) : undefined;
     const hasReturned = returns && returnError === undefined;
     const traffic = await watch?.conclude(hasReturned);
@@ -99,6 +110,11 @@ export class MoveGuard {
       ...(traffic && { traffic }),
       ...(returnError && { returnError }),
     };
+  }
+
+  #announce({ groups }: MovePlan, members: readonly string[], isExpected: boolean): void {
+    for (const member of members)
+      void this.#node.parts.calls.ask(member, expectMove, { groups, isExpected });
   }
 
   async #moveBack({ kind, groups }: MovePlan): Promise<void> {
@@ -112,9 +128,9 @@ export class MoveGuard {
     { result, message }: DrillTraffic,
     isUndone: boolean,
   ): Promise<void> {
-    const { events, parts } = this.#node;
-    const move = plan.kind;
-    events.noteAction({ kind: 'move', atMs: Date.now(), move, target, result, message, isUndone });
+    const { events, parts, options } = this.#node;
+    const move = { move: plan.kind, origin: options.node, target };
+    events.noteAction({ kind: 'move', atMs: Date.now(), ...move, result, message, isUndone });
     if (result === 'failed') await parts.calls.ask(target, moveFailure, message);
   }
 }

@@ -5,7 +5,7 @@ import type { MovePlan } from './guard-topic.ts';
 import type { MoveState, WatchedMove } from './session-watch.ts';
 
 /** VRRP has moved the VIPs by then, even with a long advertisement interval. */
-const pendingMs = 30_000;
+export const pendingMs = 30_000;
 
 /** Follows in the log where the traffic of a planned move is. */
 export class MoveProgress implements WatchedMove {

@@ -59,7 +59,7 @@ export interface KernelSide
 
 export interface AdministeredGroup
   extends Pick<MovingGroup, 'name' | 'activity' | 'state' | 'dispatch'> {
-  readonly reach?: Pick<Reach, 'statusOf' | 'masterFault' | 'isArriving'> | null;
+  readonly reach?: Pick<Reach, 'statusOf' | 'masterFault' | 'isArriving' | 'traffic'> | null;
 }
 
 /** A member that people may ask and command: a firewall, or a witness. */
