@@ -15,7 +15,8 @@ const { closeInit, maxAckSet } = ConntrackTcpFlag;
 const timeWaitSeconds = 1;
 const unrepliedSeconds = 5;
 export const queriedSeconds = 2;
-const server = parseAddress('192.168.1.3').bytes;
+export const serverAddress = '192.168.1.3';
+const server = parseAddress(serverAddress).bytes;
 const vips = [0, 1].map((group) => parseAddress(vipOf(group)).bytes);
 
 /** The client's end of a connection. */

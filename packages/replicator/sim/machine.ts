@@ -13,7 +13,7 @@ import { addressOf, groupNameOf, numberOf, type SitePlan, vipOf } from './site-p
 import type { World } from './world.ts';
 
 /** What the machines of a site share. */
-export interface Surroundings {
+export interface Surroundings extends Pick<Host, 'deadHosts' | 'differences'> {
   readonly world: World;
   readonly plan: SitePlan;
   readonly network: SimNetwork;
@@ -33,6 +33,8 @@ export class Machine implements Host {
   readonly network: SimNetwork;
   readonly observer: Observer;
   readonly memberPorts: MemberPorts;
+  readonly deadHosts: Host['deadHosts'];
+  readonly differences: Host['differences'];
   readonly instances: readonly VrrpInstance[];
   readonly steering: SimSteering;
   readonly paths: NetworkModel;
@@ -57,6 +59,8 @@ export class Machine implements Host {
     this.plan = plan;
     this.network = site.network;
     this.memberPorts = site.memberPorts;
+    this.deadHosts = site.deadHosts;
+    this.differences = site.differences;
     this.observer = site.observer;
     this.steering = new SimSteering(id, world, site.byMac);
     this.paths = new NetworkModel(this, site.networks);

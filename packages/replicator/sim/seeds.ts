@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { BlackoutSimulation } from './blackout-simulation.ts';
+import { MoveSimulation } from './moves/move-simulation.ts';
 import { PathSimulation } from './paths/path-simulation.ts';
 import { RoutedSimulation } from './routed-simulation.ts';
 import { Simulation, type SimulationReport } from './simulation.ts';
@@ -22,6 +23,7 @@ export function runSeed(
   const world = new World(crc32(site) + seed, (atMs, source, text) =>
     onTrace(`${(atMs / 1000).toFixed(3).padStart(8)} ${source.padEnd(9)} ${text}`),
   );
+  if (kind.isGuarded) return new MoveSimulation(world).run();
   if (kind.hasPaths) return new PathSimulation(world).run();
   if (kind.isWatched) return new VerdictSimulation(world).run();
   if (kind.isRouted) return new RoutedSimulation(world, kind).run();

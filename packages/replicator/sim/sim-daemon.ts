@@ -9,12 +9,14 @@ import { ClusterState } from '../src/log/cluster-state.ts';
 import { RaftConsensus } from '../src/log/raft-consensus.ts';
 import { ReplicatedStateMachine } from '../src/log/state-machine.ts';
 import { ReplicatorCounters } from '../src/metrics.ts';
+import { MoveBars } from '../src/moves/move-bars.ts';
 import { Replicator, Witness } from '../src/node/replicator.ts';
-import { Admin } from '../src/operator/admin.ts';
+import { Admin, type AdminSources } from '../src/operator/admin.ts';
+import { TrafficJudge } from '../src/operator/guard/traffic-judge.ts';
 import { HealthWatch } from '../src/operator/status/health-watch.ts';
-import type { HealthSources } from '../src/operator/status/status-board.ts';
 import type { Activity, Consensus, Logger, Outcome, VrrpState } from '../src/ports.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
+import { CountingModel } from './moves/counting-model.ts';
 import { SimArrivalQueue } from './sim-arrival-queue.ts';
 import { SimConnections } from './sim-connections.ts';
 import { simDisk } from './sim-disk.ts';
@@ -42,6 +44,8 @@ export class SimDaemon {
   readonly admin: Admin;
   /** Both are null unless the site is watched. */
   readonly connections: SimConnections | null;
+  /** null unless the site is guarded. */
+  readonly counters: CountingModel | null;
   watch: HealthWatch | null = null;
   /** null until it has started. */
   consensus: Consensus | null = null;
@@ -54,6 +58,7 @@ export class SimDaemon {
   readonly #host: Host;
   readonly #logger: Logger;
   readonly #checkpointer: Checkpointer;
+  readonly #moveBars: MoveBars;
   #machine: ReplicatedStateMachine | null = null;
   #onAddresses: () => void = () => {};
   readonly #followers: { onVip(isAdded: boolean): void; onState(): void }[] = [];
@@ -64,6 +69,8 @@ export class SimDaemon {
     this.#host = host;
     this.process = new SimProcess(clock);
     this.#logger = loggerOf(host);
+    this.#moveBars = new MoveBars(this.process);
+    this.counters = plan.isGuarded ? new CountingModel(host, this.process) : null;
     this.kernel = new SimKernel({
       conntrack,
       clock: this.process,
@@ -193,7 +200,7 @@ export class SimDaemon {
   }
 
   /** Of the daemon's checks of its host, only that for a running keepalived has a model. */
-  #healthSources(): HealthSources | undefined {
+  #healthSources(): AdminSources | undefined {
     const { connections } = this;
     const host = this.#host;
     if (connections === null) return undefined;
@@ -201,6 +208,22 @@ export class SimDaemon {
     return {
       contactOf: (peer) => connections.contactOf(peer),
       problems: () => (host.keepalived === null ? [stopped] : []),
+      ...(this.counters && this.#guardSources(this.counters)),
+    };
+  }
+
+  #guardSources(kernel: CountingModel): Partial<AdminSources> {
+    const judge = new TrafficJudge({ member: this.member, kernel, mover: () => 'vrrp' });
+    return {
+      moveBars: this.#moveBars,
+      comparison: {
+        problems: this.#host.differences,
+        digest: undefined,
+        onStatus: () => {},
+        compareNow: async () => {},
+        hasCompared: () => true,
+      },
+      watchTraffic: (move) => judge.watch(move),
     };
   }
 
@@ -209,7 +232,7 @@ export class SimDaemon {
       node: this.member,
       board: this.admin.board,
       logger: this.#logger,
-      poll: () => {},
+      poll: () => this.admin.checkMoves(),
       sendNote: () => this.connections?.sendNote(),
     });
     this.watch.start();
@@ -268,6 +291,7 @@ export class SimDaemon {
           this.#onAddresses = listener;
         },
       },
+      ...(host.plan.isGuarded && { moveBars: this.#moveBars }),
       errnoName: String,
       programOf: () => null,
     });

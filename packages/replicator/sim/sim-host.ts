@@ -2,6 +2,7 @@ import type { CheckpointPosition, FlowFields } from '@raftwall/flow-table';
 import type { Entry as LogEntry } from 'raft-ts';
 import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/testing';
 import type { Consensus, Outcome, Stamp, StoredTenures } from '../src/ports.ts';
+import type { Problem } from '../src/views/health.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import type { NetworkModel } from './paths/network-model.ts';
@@ -59,6 +60,10 @@ export interface Host {
   readonly plan: SitePlan;
   readonly network: SimNetwork;
   readonly memberPorts: MemberPorts;
+  /** The addresses of the hosts that answer nothing. */
+  readonly deadHosts: ReadonlySet<string>;
+  /** What the comparison of the firewalls finds. */
+  readonly differences: readonly Problem[];
   readonly keepalived: SimProcess | null;
   /** The members to which the transport has yet to change to a spare link. */
   readonly deadLinks: ReadonlySet<string>;

@@ -22,6 +22,8 @@ export interface SiteKind {
   readonly isWatched?: boolean;
   /** Ports, neighbors and routes fail, and the daemons check them. */
   readonly hasPaths?: boolean;
+  /** The daemons check and judge a planned move, whose target may be broken. */
+  readonly isGuarded?: boolean;
 }
 
 type Variants = Readonly<Record<string, SiteKind>>;
@@ -59,4 +61,5 @@ export const siteKinds: Variants = {
   ended: { hasDeletes: true },
   verdict: { isWatched: true },
   paths: { hasPaths: true },
+  moves: { isGuarded: true },
 };

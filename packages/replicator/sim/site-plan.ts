@@ -64,6 +64,8 @@ export interface SitePlan {
     /** By firewall, if not `move`. */
     readonly checks?: Readonly<Record<string, 'report' | 'off'>>;
   };
+  /** The daemons check and judge planned moves. */
+  readonly isGuarded?: boolean;
   /** No daemon writes its kernel. */
   readonly isTrial?: boolean;
   /** Routers send the packets to any firewall. */
@@ -143,6 +145,13 @@ export function drawWatchedPlan(random: Random): SitePlan {
 export function drawPathPlan(random: Random): SitePlan {
   const plan = { ...drawWatchedPlan(random), groups: 1, masquerades: false, dumpMs: 30, paths: {} };
   return random.chance(0.15) ? { ...plan, mode: null, isWatched: false } : plan;
+}
+
+/** Where a firewall is preferred, the move is its failback. */
+export function drawGuardedPlan(random: Random): SitePlan {
+  const plan = { ...drawWatchedPlan(random), groups: 1, masquerades: false, isGuarded: true };
+  const hasFailback = plan.mode === 'follow' && random.chance(0.5);
+  return { ...plan, priorities: hasFailback ? { fw1: 110 } : {} };
 }
 
 function drawSite(random: Random): SitePlan {

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { type NetworkFaults, SimNetwork } from 'raft-ts/testing';
+import type { Problem } from '../src/views/health.ts';
 import { Clients } from './clients.ts';
 import { VrrpSegment } from './keepalived-model.ts';
 import { Machine } from './machine.ts';
@@ -28,6 +29,8 @@ export class Site {
   readonly networks: Segments = newSegments();
   readonly byMac = new Map<string, SimSteering>();
   readonly memberPorts: MemberPorts = new Map();
+  readonly deadHosts = new Set<string>();
+  readonly differences: Problem[] = [];
   readonly clients: Clients;
   readonly observer: Observer;
   /** The members. */

@@ -1,6 +1,7 @@
 import type { SwarmTally } from 'raft-ts/testing';
 import { testSize } from '../../../raft-ts/test/size.ts';
 import { matrixFaults, otherFaults } from '../../sim/dist/sim/faults.js';
+import { healthySites, hiddenFaults } from '../../sim/dist/sim/moves/move-simulation.js';
 import { operations } from '../../sim/dist/sim/operations.js';
 import { disturbances, oneSidedFaults } from '../../sim/dist/sim/paths/path-faults.js';
 import { rankFaults } from '../../sim/dist/sim/rank-faults.js';
@@ -86,6 +87,12 @@ const scenarios: Readonly<Record<string, readonly string[]>> = {
     'power loss',
     'killed daemon',
     'frozen daemon',
+  ],
+  moves: [
+    ...Object.keys(hiddenFaults),
+    ...healthySites,
+    ...['transfer', 'drain', 'failback', 'other rules', 'sessions survived a power loss'],
+    ...['follow', 'lead', 'strict'].map((it) => `mode ${it}`),
   ],
   verdict: testSize === 'gate' ? verdictChecks : [...verdictChecks, ...verdictCases],
 };

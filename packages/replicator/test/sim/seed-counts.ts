@@ -27,6 +27,7 @@ export const seedCounts: Readonly<Record<string, number>> = {
   'hasty-steered-blackout': 25,
 };
 
-/** Those of the sites `verdict` and `paths` come on top. */
+/** Those of the sites `verdict`, `paths` and `moves` come on top. */
 export const verdictSeeds = 400;
 export const pathSeeds = 200;
+export const moveSeeds = 400;

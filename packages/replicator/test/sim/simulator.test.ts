@@ -7,7 +7,7 @@ import { siteKinds } from '../../sim/site-kinds.ts';
 import { grownExemptions } from './exemption-budgets.ts';
 import { missingScenarios, verdictChecks } from './scenarios.ts';
 import { search } from './search.ts';
-import { pathSeeds, seedCounts, verdictSeeds } from './seed-counts.ts';
+import { moveSeeds, pathSeeds, seedCounts, verdictSeeds } from './seed-counts.ts';
 
 const totals = { gate: 100, long: 5_000, nightly: 55_000 };
 const newSeeds = process.env['RAFTWALL_NEW_SEEDS'];
@@ -73,8 +73,19 @@ it.skipIf(testSize === 'gate')(
   },
 );
 
+it.skipIf(testSize === 'gate')(
+  'a planned move stays if it works, and is undone in time if it fails',
+  { timeout: 900_000 + 300 * total },
+  async () => {
+    const tally = await searchScenarios('moves', moveSeeds);
+    console.log(`moves: ${tally.seeds} seeds are clean, with ${describeCoverage(tally)}`);
+    expect(saveTraces('moves', tally.failures)).toEqual([]);
+    expect(missingScenarios('moves', tally)).toEqual([]);
+  },
+);
+
 it('the seeds are divided among all kinds of site', () => {
-  expect([...Object.keys(seedCounts), 'verdict', 'paths'].sort()).toEqual(
+  expect([...Object.keys(seedCounts), 'verdict', 'paths', 'moves'].sort()).toEqual(
     Object.keys(siteKinds).sort(),
   );
   expect(Object.values(seedCounts).reduce((sum, count) => sum + count)).toBe(totals.long);

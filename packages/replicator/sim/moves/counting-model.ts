@@ -1,0 +1,91 @@
+import { copyOfFlow } from '../../src/flows/packed-flows.ts';
+import type {
+  CountingKernel,
+  EntryLookup,
+  EntryScan,
+  SessionCounter,
+} from '../../src/operator/guard/port.ts';
+import {
+  noCounts,
+  type SessionCounts,
+  type Side,
+} from '../../src/operator/guard/session-history.ts';
+import { originalKeyOf } from '../conntrack-model.ts';
+import type { Host } from '../sim-host.ts';
+import type { SimProcess } from '../sim-process.ts';
+
+const probeTimeoutMs = 500;
+const exits = ['wan', 'lan'] as const;
+
+/** A daemon's nftables counters for sessions. A conntrack entry has the id of its connection. */
+export class CountingModel implements CountingKernel {
+  readonly #host: Host;
+  readonly #process: SimProcess;
+  readonly #counts = new Map<number, SessionCounts>();
+  readonly #acks = new Set<string>();
+  #isSampling = false;
+
+  constructor(host: Host, process: SimProcess) {
+    this.#host = host;
+    this.#process = process;
+  }
+
+  onArrived(id: number, side: Side): void {
+    const counts = this.#counts.get(id);
+    if (counts !== undefined) counts[side].arrived += 1;
+  }
+
+  /** @param ack null for UDP */
+  onForwarded(id: number, side: Side, ack: number | null): void {
+    if (this.#isSampling) this.#watch([id]);
+    const counts = this.#counts.get(id)?.[side];
+    if (counts === undefined) return;
+    counts.forwarded += 1;
+    counts.exit = exits[side];
+    const key = `${id} ${side} ${ack}`;
+    if (ack !== null && !this.#acks.has(key)) counts.acked += 1;
+    this.#acks.add(key);
+  }
+
+  readonly scan: EntryScan = async (visit) => {
+    await this.#process.sleep(this.#host.plan.dumpMs);
+    for (const { flow } of this.#host.conntrack.entries)
+      visit(Object.assign(copyOfFlow(flow), { id: flow.mark }));
+  };
+
+  async newCounter(): Promise<SessionCounter> {
+    const load = async (isSampling: boolean, ids: readonly number[]): Promise<void> => {
+      await this.#process.sleep(this.#host.world.random.between(10, 100));
+      this.#isSampling = isSampling;
+      this.#counts.clear();
+      this.#acks.clear();
+      this.#watch(ids);
+    };
+    return {
+      sample: () => load(true, []),
+      watch: (ids) => load(false, ids),
+      watchAlso: async (ids) => this.#watch(ids),
+      read: async () => ({ sessions: structuredClone(this.#counts), services: new Map() }),
+      remove: () => load(false, []),
+    };
+  }
+
+  newLookup(): EntryLookup {
+    const { conntrack } = this.#host;
+    return {
+      idsOf: async (flows) =>
+        flows.map((it) => conntrack.find(originalKeyOf(it))?.flow.mark ?? null),
+      stop: async () => {},
+    };
+  }
+
+  async isAlive({ address }: { readonly address: string }): Promise<boolean> {
+    const isAlive = !this.#host.deadHosts.has(address);
+    await this.#process.sleep(isAlive ? 1 : probeTimeoutMs);
+    return isAlive;
+  }
+
+  #watch(ids: readonly number[]): void {
+    for (const id of ids) if (!this.#counts.has(id)) this.#counts.set(id, noCounts());
+  }
+}

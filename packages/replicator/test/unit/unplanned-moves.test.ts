@@ -1,0 +1,42 @@
+import { expect, it } from 'vitest';
+import { transfer } from '../../sim/operations.ts';
+import { oneSidedFaults } from '../../sim/paths/path-faults.ts';
+import { onPathSite } from '../support/simulated-site.ts';
+
+/** @returns the results that the members record for the moves */
+async function resultsAfter(event, hasTraffic: boolean) {
+  const results = [];
+  await onPathSite({ isWatched: true, isGuarded: true }, async (paths) => {
+    const { site, world } = paths;
+    for (const segment of Object.values(site.networks)) segment.hasTraffic = hasTraffic;
+    for (const { daemon } of site.machines)
+      daemon.member.events.onAction((it) => it.kind === 'move' && results.push(it));
+    const [origin, target] = [paths.active.id, paths.standbys[0].id];
+    await event(paths);
+    await world.sleep(20_000);
+    expect(results).toMatchObject([{ origin, target }]);
+  });
+  return results[0];
+}
+
+it.each([
+  ['a power loss', ({ active }) => active.losePower()],
+  ['a failed path', ({ active }) => oneSidedFaults['blocked ports'](active.paths, true)],
+  ['a forced drain', ({ active }) => active.daemon.admin.drain(false, true)],
+])('the new MASTER records that the traffic flows after %s', async (_, event) => {
+  expect(await resultsAfter(event, true)).toMatchObject({
+    move: 'failover',
+    result: 'passed',
+    message: 'Hosts on lan and wan answered TCP traffic.',
+  });
+});
+
+it('a failover without traffic proves nothing', async () => {
+  const result = await resultsAfter(({ active }) => active.losePower(), false);
+  expect(result).toMatchObject({ move: 'failover', result: 'untested' });
+});
+
+it('a transfer has only the result of its origin', async () => {
+  const result = await resultsAfter(({ standbys, site }) => transfer(standbys[0], site), true);
+  expect(result).toMatchObject({ move: 'transfer' });
+});
