@@ -1,6 +1,6 @@
 import net from 'node:net';
 import type { Random } from '../../src/testing/random.ts';
-import { FrameReader } from '../../src/transport/frame.ts';
+import { FrameReader, FrameType } from '../../src/transport/frame.ts';
 import { decodeHello, handshakeBytesMax } from '../../src/transport/handshake.ts';
 import { Link } from './link.ts';
 
@@ -83,7 +83,8 @@ export class FaultyNetwork {
   #accept(socket: net.Socket, to: string): void {
     this.#keep(socket);
     const parts: Buffer[] = [];
-    const reader = new FrameReader(handshakeBytesMax, (_, body) => {
+    const reader = new FrameReader(handshakeBytesMax, (type, body) => {
+      if (type !== FrameType.hello) return true;
       socket.off('data', onData);
       socket.pause();
       socket.unshift(Buffer.concat(parts));
