@@ -109,7 +109,7 @@ export const longParts = {
     { name: 'matrix', projects: ['faults'] },
     { name: 'failover', alone: ['planned', 'modes', 'sync', 'busy-host'] },
     { name: 'reach', tools: ['routing-daemons'], alone: ['broken-master'] },
-    { name: 'moves' },
+    { name: 'moves', alone: ['full-cores'] },
     { name: 'restore', tools: ['routing-daemons'] },
     { name: 'ended' },
     { name: 'cluster', only: ['fault-families', 'test/deploy'], alone: true },

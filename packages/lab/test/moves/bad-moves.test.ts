@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { plan } from '../../src/index.ts';
 import { expectDrill } from '../support/drill.ts';
 import { withCluster } from '../support/with-cluster.ts';
@@ -14,6 +15,7 @@ import {
   vipTimes,
 } from './guarded-site.ts';
 
+const calmMs = bySize({ long: 15_000, nightly: 600_000 });
 const faults = Object.entries(hiddenFaults);
 
 async function expectBarred(master, target) {
@@ -44,30 +46,33 @@ it.for(faults)('a transfer and a drain are undone if %s', ([, fault]) =>
   }),
 );
 
-it.for(faults)('a failback is undone, and not repeated, if %s', ([, fault]) =>
-  withCluster(guardedSite({ priorities: [110, 100] }), async (cluster) => {
-    const [preferred, other] = cluster.firewalls;
-    const sessions = await cluster.openSessions({ sessions: 20 });
-    await preferred.raftwall.command(['drain']);
-    await fault.begin(cluster, preferred);
-    const times = vipTimes(preferred);
-    await preferred.raftwall.command(['undrain']);
-    await expectOneShortStay(times, 15_000);
-    await sessions.assertSurvival();
-    await expectBarred(other, preferred);
-    // It is still better than no firewall.
-    await fault.end(cluster, preferred);
-    await other.powerLoss();
-    await sessions.assertSurvival();
-    await expect
-      .poll(() => judgedMoves(preferred), { timeout: 10_000 })
-      .toContainEqual(
-        expect.objectContaining({
-          message:
-            'The move to fw1 (failover) worked. Hosts on eth0 and eth1 answered TCP traffic.',
-        }),
-      );
-  }),
+it.for(faults)(
+  'a failback is undone, and not repeated, if %s',
+  { timeout: calmMs + 300_000 },
+  ([, fault]) =>
+    withCluster(guardedSite({ priorities: [110, 100] }), async (cluster) => {
+      const [preferred, other] = cluster.firewalls;
+      const sessions = await cluster.openSessions({ sessions: 20 });
+      await preferred.raftwall.command(['drain']);
+      await fault.begin(cluster, preferred);
+      const times = vipTimes(preferred);
+      await preferred.raftwall.command(['undrain']);
+      await expectOneShortStay(times, calmMs);
+      await sessions.assertSurvival();
+      await expectBarred(other, preferred);
+      // It is still better than no firewall.
+      await fault.end(cluster, preferred);
+      await other.powerLoss();
+      await sessions.assertSurvival();
+      await expect
+        .poll(() => judgedMoves(preferred), { timeout: 10_000 })
+        .toContainEqual(
+          expect.objectContaining({
+            message:
+              'The move to fw1 (failover) worked. Hosts on eth0 and eth1 answered TCP traffic.',
+          }),
+        );
+    }),
 );
 
 it('M1: a firewall that boots with the old rules leaves the traffic where it is', () =>

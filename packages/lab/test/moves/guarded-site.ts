@@ -83,8 +83,11 @@ export async function judgedMoves({ raftwall }: Firewall) {
 }
 
 /** The MASTER and the standby of a green pair. */
-export async function rolesOf(cluster: Cluster): Promise<[Firewall, Firewall]> {
-  await waitGreen(cluster);
+export async function rolesOf(
+  cluster: Cluster,
+  waitVerdict = waitGreen,
+): Promise<[Firewall, Firewall]> {
+  await waitVerdict(cluster);
   const master = cluster.holder;
   return [master, cluster.firewalls.find((it) => it !== master)];
 }
