@@ -49,6 +49,8 @@ export class Failbacks {
     const { options, dependencies, parts } = this.#node;
     const committed = dependencies.state.group(group.name);
     const [origin, epoch] = [activeOf(committed), committed.epoch];
+    // It has just lost the VIPs, and the log does not have the new MASTER yet.
+    if (origin === options.node) return;
     if (origin !== null) {
       if (await this.#isWorse(group, origin)) return;
       const id = randomUUID();
