@@ -24,6 +24,15 @@ async function withSessions(
   await sessions.close();
 }
 
+/** `work` repairs its fault. The target is ready again only after a drill that passes. */
+function withFault(cluster: Cluster, work: () => Promise<unknown>): Promise<void> {
+  return withSessions(cluster, {}, async (sessions) => {
+    await work();
+    await sessions.assertSurvival();
+    await expectDrill(pairOf(cluster)[0], 'passed');
+  });
+}
+
 async function expectFailure(cluster: Cluster, name: string, message: RegExp, ...words: string[]) {
   const [fw1] = pairOf(cluster);
   const { traffic } = await expectDrill(fw1, 'failed', ...words);
@@ -113,7 +122,7 @@ describe('without path checks, a drill', () => {
   });
 
   step('fails if a router ignores gratuitous ARP, and returns despite --stay', (cluster) =>
-    withSessions(cluster, {}, () =>
+    withFault(cluster, () =>
       ignoringArp(cluster, 'eth0', () =>
         expectFailure(cluster, 'eth0', /on eth0 .* virtual MAC/, '--stay'),
       ),
@@ -121,7 +130,7 @@ describe('without path checks, a drill', () => {
   );
 
   step('fails if the target cannot route the packets', (cluster) =>
-    withSessions(cluster, {}, async () => {
+    withFault(cluster, async () => {
       const [, fw2] = pairOf(cluster);
       await shell(fw2, `ip route add blackhole ${plan.hostB}`);
       await expectFailure(cluster, 'eth1', /on eth1, but did not forward/);
@@ -134,7 +143,7 @@ describe('without path checks, a drill', () => {
     ['left', 'eth1'],
   ] as const) {
     step(`fails if the target's ${name} has a carrier and passes nothing`, (cluster) =>
-      withSessions(cluster, {}, async () => {
+      withFault(cluster, async () => {
         await cluster.topology.setBlocked(2, true, [link]);
         await expectFailure(cluster, name, /Check (its|the) switch port/);
         await cluster.topology.setBlocked(2, false, [link]);
