@@ -87,7 +87,8 @@ describe('with a slow take on fw2, the route ends at the active node', () => {
     const { raftwall } = cluster.firewall('fw1');
     await waitGreen(cluster);
     setMove(cluster, 2, form);
-    await raftwall.command(['transfer', 'fw2']);
+    // With live sessions, a judged transfer would return only after the hook.
+    await raftwall.command(['transfer', 'fw2', '--force']);
     await expect.poll(() => moves(cluster).at(-1)).toBe('begun');
     const ended = sleep(4_500);
     expect(isGreen(await raftwall.status())).toBe(false);
