@@ -46,6 +46,7 @@ export class SimDaemon {
   readonly connections: SimConnections | null;
   /** null unless the site is guarded. */
   readonly counters: CountingModel | null;
+  readonly moveBars: MoveBars;
   watch: HealthWatch | null = null;
   /** null until it has started. */
   consensus: Consensus | null = null;
@@ -58,7 +59,6 @@ export class SimDaemon {
   readonly #host: Host;
   readonly #logger: Logger;
   readonly #checkpointer: Checkpointer;
-  readonly #moveBars: MoveBars;
   #machine: ReplicatedStateMachine | null = null;
   #onAddresses: () => void = () => {};
   readonly #followers: { onVip(isAdded: boolean): void; onState(): void }[] = [];
@@ -69,7 +69,7 @@ export class SimDaemon {
     this.#host = host;
     this.process = new SimProcess(clock);
     this.#logger = loggerOf(host);
-    this.#moveBars = new MoveBars(this.process);
+    this.moveBars = new MoveBars(this.process);
     this.counters = plan.isGuarded ? new CountingModel(host, this.process) : null;
     this.kernel = new SimKernel({
       conntrack,
@@ -215,7 +215,7 @@ export class SimDaemon {
   #guardSources(kernel: CountingModel): Partial<AdminSources> {
     const judge = new TrafficJudge({ member: this.member, kernel, mover: () => 'vrrp' });
     return {
-      moveBars: this.#moveBars,
+      moveBars: this.moveBars,
       comparison: {
         problems: this.#host.differences,
         digest: undefined,
@@ -291,7 +291,7 @@ export class SimDaemon {
           this.#onAddresses = listener;
         },
       },
-      ...(host.plan.isGuarded && { moveBars: this.#moveBars }),
+      ...(host.plan.isGuarded && { moveBars: this.moveBars }),
       errnoName: String,
       programOf: () => null,
     });

@@ -10,6 +10,8 @@ export class MoveBars {
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** By traffic group: the epoch that a failback may end. */
   readonly #failbacks = new Map<string, number>();
+  /** The failure that an operator has set aside for the next move. */
+  #forgiven: string | null = null;
   #hasChanged = false;
   #retryAtMs = 0;
 
@@ -29,7 +31,14 @@ export class MoveBars {
 
   /** An operator wants to try again. */
   forgive(): void {
+    this.#forgiven = this.failure ?? this.#forgiven;
     this.failure = null;
+  }
+
+  /** @param isSettled its origin judges the move, or the traffic has flowed. A forced move alone repairs nothing. */
+  noteArrival(isSettled: boolean): void {
+    if (!isSettled && this.#forgiven !== null) this.noteFailure(this.#forgiven);
+    this.#forgiven = null;
   }
 
   /** Call it regularly. */
@@ -37,7 +46,7 @@ export class MoveBars {
     const nowMs = this.#clock.nowMs();
     if (this.failure === null || !this.#hasChanged || nowMs < this.#retryAtMs) return;
     this.#retryAtMs = nowMs + retryMs;
-    this.forgive();
+    this.failure = null;
   }
 
   allowsFailback(group: string, epoch: number): boolean {

@@ -109,7 +109,7 @@ export class Admin implements AdminPort {
     });
     this.#moves = moves;
     this.#drill = new Drill(node, { ...shared, probe, guard, moves });
-    this.#unplannedMoves = new UnplannedMoves(node);
+    this.#unplannedMoves = new UnplannedMoves(node, bars);
     this.#failbacks = bars
       ? new Failbacks(node, { bars, moves, isGuarding: () => guard.isBusy })
       : null;

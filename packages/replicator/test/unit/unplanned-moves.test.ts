@@ -40,3 +40,16 @@ it('a transfer has only the result of its origin', async () => {
   const result = await resultsAfter(({ standbys, site }) => transfer(standbys[0], site), true);
   expect(result).toMatchObject({ move: 'transfer' });
 });
+
+it.each([
+  [true, null],
+  [false, 'Sessions stalled.'],
+])('a forced move clears a failed one only if traffic flows: %s', async (hasTraffic, failure) => {
+  let bars = null;
+  await resultsAfter(({ active, standbys }) => {
+    bars = standbys[0].daemon.moveBars;
+    bars.noteFailure('Sessions stalled.');
+    return active.daemon.admin.transfer(standbys[0].id, null, true);
+  }, hasTraffic);
+  expect(bars.failure).toBe(failure);
+});

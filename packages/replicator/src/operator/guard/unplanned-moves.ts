@@ -1,3 +1,4 @@
+import type { MoveBars } from '../../moves/move-bars.ts';
 import { activeOf } from '../../role/state.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
 import { listText } from '../../wording.ts';
@@ -20,13 +21,15 @@ interface Arrival {
  */
 export class UnplannedMoves {
   readonly #node: AdministeredNode;
+  readonly #bars: MoveBars | undefined;
   /** By traffic group: until when a move is one that its origin judges. */
   readonly #expected = new Map<string, number>();
   readonly #arrivals = new Map<string, Arrival>();
   /** By traffic group: the active node, as of the last check at which this firewall was a standby. */
   readonly #origins = new Map<string, string>();
 
-  constructor(node: AdministeredNode) {
+  constructor(node: AdministeredNode, bars: MoveBars | undefined) {
+    this.#bars = bars;
     this.#node = node;
     node.parts.calls.serve(expectMove, ({ groups, isExpected }) => {
       const untilMs = isExpected ? node.dependencies.clock.nowMs() + pendingMs : 0;
@@ -54,7 +57,8 @@ export class UnplannedMoves {
     const origin = this.#origins.get(name);
     if (origin === undefined || !activity.mastering || !hasTakenOver) return;
     const atMs = dependencies.clock.nowMs();
-    if (atMs >= (this.#expected.get(name) ?? 0)) this.#arrivals.set(name, { origin, atMs });
+    if (atMs < (this.#expected.get(name) ?? 0)) this.#bars?.noteArrival(true);
+    else this.#arrivals.set(name, { origin, atMs });
     this.#origins.delete(name);
     this.#expected.delete(name);
   }
@@ -70,6 +74,10 @@ export class UnplannedMoves {
     reach.traffic.endWatch();
     this.#arrivals.delete(name);
     const failure = reach.statusOf(options.node)?.findings.find(({ state }) => state === 'fails');
+    const result: Result = failure
+      ? { result: 'failed', message: `${failure.message}.` }
+      : resultOf(answered, silent);
+    this.#bars?.noteArrival(result.result === 'passed');
     events.noteAction({
       kind: 'move',
       atMs: Date.now(),
@@ -77,9 +85,7 @@ export class UnplannedMoves {
       origin: arrival.origin,
       target: options.node,
       isUndone: false,
-      ...(failure
-        ? { result: 'failed', message: `${failure.message}.` }
-        : resultOf(answered, silent)),
+      ...result,
     });
   }
 }
