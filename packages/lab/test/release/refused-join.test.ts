@@ -19,7 +19,8 @@ import {
 import { releases } from './releases.ts';
 
 const { commit } = releases.find(({ version }) => version === '0.4.0')!;
-const way = 'upgrade to 0.5.0 first, or stop all members and upgrade them together';
+/** A new cluster has this release's feature level, so 0.5.0 would be refused too. */
+const way = 'the cluster cannot be downgraded any more, so upgrade that member';
 /** A learner that has the log would be a voter by then. */
 const promotionMs = 4_000;
 
