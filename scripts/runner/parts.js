@@ -124,7 +124,7 @@ export const longParts = {
       tools: ['routing-daemons', 'real-clients'],
       alone: ['faults', 'traffic', 'interfaces'],
     },
-    { name: 'routed', tools: ['routing-daemons'], alone: ['ecmp'] },
+    { name: 'routed', tools: ['routing-daemons'], alone: ['ecmp', 'drill'] },
     { name: 'parity' },
     { name: 'front-ends', tools: ['front-ends'], platform: fromDebian13('suricata') },
     { name: 'shared', tools: ['site-tools'], alone: ['settings'] },
