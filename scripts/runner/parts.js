@@ -171,7 +171,19 @@ export const longParts = {
       projects: kernelProjects,
       only: ['packages/netlink', 'packages/keepalived', 'packages/cli'],
     },
-    { name: 'debian-daemon', ...inGuest, projects: kernelProjects, only: ['packages/daemon'] },
+    {
+      name: 'debian-daemon',
+      ...inGuest,
+      projects: kernelProjects,
+      only: ['packages/daemon'],
+      except: ['link-local'],
+    },
+    {
+      name: 'debian-link-local',
+      ...clusterInGuest,
+      projects: ['slow-kernel'],
+      only: ['link-local'],
+    },
     { name: 'interfaces', ...clusterInGuest },
     {
       name: 'debian-sets',
