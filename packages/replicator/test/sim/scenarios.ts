@@ -1,12 +1,12 @@
 import type { SwarmTally } from 'raft-ts/testing';
 import { testSize } from '../../../raft-ts/test/size.ts';
 import { matrixFaults, otherFaults } from '../../sim/dist/sim/faults.js';
-import { healthySites, hiddenFaults } from '../../sim/dist/sim/moves/move-simulation.js';
 import { operations } from '../../sim/dist/sim/operations.js';
 import { disturbances, oneSidedFaults } from '../../sim/dist/sim/paths/path-faults.js';
 import { rankFaults } from '../../sim/dist/sim/rank-faults.js';
 import { lastingFaults } from '../../sim/dist/sim/verdict/lasting-faults.js';
 import { changeWeights } from '../../sim/dist/sim/verdict/planned-work.js';
+import { healthySites, hiddenFaults } from '../../sim/moves/move-simulation.ts';
 
 /** One for each check of the site `verdict`: it has applied. */
 export const verdictChecks = [
