@@ -18,7 +18,7 @@ import {
 } from './gateway-site.ts';
 
 /** A pair with sessions through its gateway, and connections that keep opening. */
-function withBusyPair(scenario, site = {}) {
+function withBusyPair(scenario, site = {}, options = {}) {
   const prepared = async (cluster) => {
     const host = remote.plain;
     const sessions = await cluster.openSessions({ host, sessions: 25 });
@@ -27,7 +27,7 @@ function withBusyPair(scenario, site = {}) {
     await sleep(3_000);
     await scenario(cluster, sessions);
   };
-  return withCluster(gatewaySite(site), prepared, addServers);
+  return withCluster({ ...gatewaySite(site), ...options }, prepared, addServers);
 }
 
 /** Sends UDP from a namespace until the cluster is removed, for a minute at most. */
@@ -89,14 +89,27 @@ it("P3: an upload that fills the MASTER's shaper is no fault", () =>
     expect(JSON.parse(sent)[0].backlog).toBeGreaterThan(20_000);
   }));
 
+const slowCounters = new URL('../support/slow-counters.mjs', import.meta.url);
+
 it("P4: a flood that costs the MASTER's port 70 % of its frames moves nothing", () =>
-  withBusyPair(async (cluster) => {
-    const flooded = `"host-right" ether daddr ${await macOf(cluster.holder)}`;
-    await expectCalm(cluster, 30_000, () => dropFrames(cluster, flooded, 70));
-  }));
+  withBusyPair(
+    async (cluster) => {
+      const flooded = `{ "host-right", "fw2-right" } ether daddr ${await macOf(cluster.holder)}`;
+      sendUdp(cluster.topology.hostB, { to: plan.virtualRight, perSecond: 1_000, bytes: 100 });
+      await expectCalm(cluster, 30_000, () => dropFrames(cluster, flooded, 70));
+    },
+    {},
+    { environment: () => ({ NODE_OPTIONS: `--import=${slowCounters}` }) },
+  ));
 
 async function macOf({ namespace }) {
   return JSON.parse(await namespace.exec('ip', ['-j', 'link', 'show', 'eth0']))[0].address;
+}
+
+/** Resolves when the firewall sends its next ARP request. */
+function nextProbe({ namespace }, link: string) {
+  const options = ['-Z', 'root', '--immediate-mode', '-nc1', '-Q', 'out', '-i', link];
+  return namespace.exec('timeout', ['10', 'tcpdump', ...options, 'arp[7] = 1']);
 }
 
 it("P5: each has a dead port, and nothing moves when the MASTER's is repaired first", () =>
@@ -105,7 +118,10 @@ it("P5: each has a dead port, and nothing moves when the MASTER's is repaired fi
       const { topology, firewalls } = cluster;
       const moves = [];
       firewalls[0].on('virtualAddress', (it) => moves.push(it));
-      for (const gapMs of [0, 300, 700, 1_100, 0, 300]) {
+      // The kernel then sends no ARP requests of its own.
+      const gateway = `${plan.hostB} dev eth0 lladdr ${await macOf({ namespace: topology.hostB })}`;
+      await firewalls[0].namespace.ip([`neighbour replace ${gateway} nud permanent`]);
+      for (const gapMs of [0, 100, 300, 700, 1_100, 0]) {
         await topology.setBlocked(2, true, ['left']);
         await expect
           .poll(async () => (await statesOn(firewalls[1])).eth1, { timeout: 15_000 })
@@ -115,6 +131,8 @@ it("P5: each has a dead port, and nothing moves when the MASTER's is repaired fi
           .poll(async () => (await statesOn(firewalls[0])).eth0, { timeout: 15_000 })
           .toBe('fails');
         await sleep(2_500);
+        // The repair just misses a probe, so the MASTER's result is as old as it can get.
+        await nextProbe(firewalls[0], 'eth0');
         await topology.setBlocked(1, false, ['right']);
         await sleep(gapMs);
         await topology.setBlocked(2, false, ['left']);
