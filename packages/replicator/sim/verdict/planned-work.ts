@@ -8,7 +8,7 @@ import { isHealthy } from './readings.ts';
 const stepMsMax = 30_000;
 
 /** How often each is drawn. Few sites can lose a member. */
-const changeWeights = {
+export const changeWeights = {
   transfer: 5,
   drill: 1,
   drain: 4,

@@ -5,8 +5,8 @@ import { operations } from '../../sim/dist/sim/operations.js';
 import { disturbances, oneSidedFaults } from '../../sim/dist/sim/paths/path-faults.js';
 import { rankFaults } from '../../sim/dist/sim/rank-faults.js';
 import { lastingFaults } from '../../sim/dist/sim/verdict/lasting-faults.js';
-import { changeWeights } from '../../sim/dist/sim/verdict/planned-work.js';
 import { healthySites, hiddenFaults } from '../../sim/moves/move-simulation.ts';
+import { changeWeights } from '../../sim/verdict/planned-work.ts';
 
 /** One for each check of the site `verdict`: it has applied. */
 export const verdictChecks = [
