@@ -3,6 +3,7 @@ import type {
   BackupInfo,
   DrillReport,
   DrillRequest,
+  DrillTraffic,
   ExpectationView,
   Explanation,
   Failover,
@@ -148,9 +149,14 @@ export class AdminClient {
   }
 
   /** Resolves when the target leads, or with a traffic group, when it carries that. */
-  async transfer(target: string, group: string | null = null, force = false): Promise<void> {
+  async transfer(
+    target: string,
+    group: string | null = null,
+    force = false,
+  ): Promise<readonly DrillTraffic[]> {
     const body = { target, ...(group !== null && { group }), ...(force && { force }) };
-    await this.#object({ method: 'POST', path: '/v1/transfer', body });
+    const answer = await this.#object({ method: 'POST', path: '/v1/transfer', body });
+    return (answer['traffic'] ?? []) as readonly DrillTraffic[];
   }
 
   /** Resolves when the traffic has moved and, if wanted, is back, which takes some seconds. */

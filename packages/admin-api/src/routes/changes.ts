@@ -1,4 +1,4 @@
-import { StatusSchema } from '@raftwall/replicator/schemas';
+import { MoveTrafficSchema, StatusSchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
@@ -9,6 +9,16 @@ const ForceSchema = Type.Optional(
       'Move the traffic even if the target has other rules, and leave it there if it fails.',
   }),
 );
+
+const TransferredSchema = Type.Object({
+  target: Type.String(),
+  traffic: Type.Optional(
+    Type.Array(MoveTrafficSchema, {
+      description:
+        'The result of each firewall that gave traffic away. Absent if none did, and with `force`.',
+    }),
+  ),
+});
 
 const TransferSchema = Type.Object(
   {
@@ -56,12 +66,12 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
       schema: {
         summary: 'Move leadership and the VIPs to a member, once it has caught up',
         body: TransferSchema,
-        response: { 200: Type.Object({ target: Type.String() }) },
+        response: { 200: TransferredSchema },
       },
     },
     async ({ body }) => {
-      await node.transfer(body.target, body.group ?? null, body.force);
-      return { target: body.target };
+      const traffic = await node.transfer(body.target, body.group ?? null, body.force);
+      return { target: body.target, ...(traffic.length > 0 && { traffic }) };
     },
   );
   app.post(

@@ -421,7 +421,7 @@ describe('changing', () => {
     const transfer = vi.spyOn(node, 'transfer').mockImplementation(
       () =>
         new Promise((resolve) => {
-          finish = resolve;
+          finish = () => resolve([]);
         }),
     );
     const request = await askOf(app, { method: 'POST', path: '/v1/transfer' }, '{"target":"fw2"}');

@@ -75,12 +75,17 @@ export const undrain: Run = async ({ client, terminal, json }) => {
 /** `transfer NODE [--group NAME]`: returns when the target leads, or carries that group. */
 export function transfer(target: string, group: string | null, force: boolean): Run {
   return async ({ client, terminal, json }) => {
+    const traffic = await client.transfer(target, group, force);
     await warnOfDifferences({ client, terminal });
-    await client.transfer(target, group, force);
     const text =
       group === null ? `${target} is now the leader` : `${target} is now active for ${group}`;
     const answer = group === null ? { target } : { target, group };
-    await terminal.out(json ? jsonText(answer) : `${text}\n`);
+    const lines = [text, ...traffic.map(({ result, message }) => `${result}: ${message}`)];
+    await terminal.out(
+      json
+        ? jsonText({ ...answer, ...(traffic.length > 0 && { traffic }) })
+        : `${lines.join('\n')}\n`,
+    );
     return EXIT.done;
   };
 }

@@ -1,6 +1,6 @@
 import type { CommandContext } from '../context.ts';
 
-/** Prints the differences between the firewalls before the traffic moves. The daemon refuses the move for some of them. */
+/** Prints the differences between the firewalls after a move. A refusal names its own. */
 export async function warnOfDifferences({
   client,
   terminal,

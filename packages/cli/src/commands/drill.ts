@@ -7,8 +7,8 @@ import { warnOfDifferences } from './differences.ts';
 /** `drill [NODE]`: 1 if sessions did not go on through the target, or the traffic is not where it should be. */
 export function drill(request: DrillRequest): Run {
   return async ({ client, terminal, json }) => {
-    await warnOfDifferences({ client, terminal });
     const report = await client.drill(request);
+    await warnOfDifferences({ client, terminal });
     await terminal.out(json ? jsonText(report) : drillText(report));
     if (report.traffic?.result === 'failed') return EXIT.refused;
     return report.returned === request.returns ? EXIT.done : EXIT.refused;

@@ -350,6 +350,13 @@ not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ra
     });
   });
 
+  it('transfer prints whether the traffic has flowed', async () => {
+    node.transferResults = [{ result: 'passed', message: 'Sessions went on.', interfaces: [] }];
+    const { stdout } = await raftwall('transfer', 'fw2');
+    node.transferResults = [];
+    expect(stdout).toBe('fw2 is now the leader\npassed: Sessions went on.\n');
+  });
+
   it('transfer --group moves a traffic group alone', async () => {
     expect(await raftwall('transfer', 'fw2', '--group', 'red')).toMatchObject({
       code: 0,

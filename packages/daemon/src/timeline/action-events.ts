@@ -37,16 +37,24 @@ export function authorText(by: string | null): string {
 }
 
 function moveEvent(action: Action & { kind: 'move' }): NewEvent {
-  const { atMs, move, origin, target, result, message, isUndone } = action;
+  const { atMs, move, isForced, origin, target, result, message, isUndone } = action;
   const results = { passed: 'worked', failed: 'failed', untested: 'could not be judged' };
+  const name = isForced ? `${move} --force` : move;
   const undone = isUndone ? `, and the traffic returned to ${origin}` : '';
   return {
     kind: 'move',
     topic: result,
     atMs,
     severity: result === 'failed' ? 'warning' : 'info',
-    message: `The move to ${target} (${move}) ${results[result]}${undone}. ${message}`,
-    details: { move, from: origin, to: target, result, returned: isUndone },
+    message: `The move to ${target} (${name}) ${results[result]}${undone}. ${message}`,
+    details: {
+      move,
+      from: origin,
+      to: target,
+      result,
+      returned: isUndone,
+      ...(isForced && { forced: true }),
+    },
   };
 }
 

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { bySize } from '../../../raft-ts/test/size.ts';
 import { plan } from '../../src/index.ts';
+import { addServers, defaultRoute, policyRouting, remote } from '../reach/gateway-site.ts';
 import { expectDrill } from '../support/drill.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import {
@@ -74,6 +75,89 @@ it.for(faults)(
         );
     }),
 );
+
+it.for(faults)('a forced move stays, and the verdict is unsafe, if %s', ([, fault]) =>
+  withCluster(guardedSite(), async (cluster) => {
+    const sessions = await cluster.openSessions({ sessions: 20 });
+    const [master, target] = await rolesOf(cluster);
+    await fault.begin(cluster, target);
+    const times = vipTimes(target);
+    await master.raftwall.command(['transfer', target.id, '--force']);
+    await expect
+      .poll(async () => (await master.raftwall.status()).health, { timeout: 12_000 })
+      .toMatchObject({
+        sessionsSafe: false,
+        problems: [{ code: 'move-failed', member: target.id }],
+      });
+    expect(times).toHaveLength(1);
+    expect(await judgedMoves(master)).toMatchObject([
+      { details: { forced: true, result: 'failed', returned: false } },
+    ]);
+    // The remedy.
+    await target.raftwall.command(['drain']);
+    await fault.end(cluster, target);
+    await target.raftwall.command(['undrain']);
+    await sessions.assertSurvival(30_000);
+    await expectDrill(master, 'passed');
+    await rolesOf(cluster);
+  }),
+);
+
+/** The MASTER loses the ip rule for one server, while the sessions with another one work. */
+function withLostRule(scenario) {
+  const prepared = async (cluster) => {
+    const working = await cluster.openSessions({ host: remote.plain, sessions: 20 });
+    const failing = await cluster.openSessions({
+      host: remote.bySource,
+      sessions: 5,
+      echoPort: 7_001,
+    });
+    const [master, target] = await rolesOf(cluster);
+    // The checks learn the paths from the traffic.
+    await sleep(3_000);
+    const loseRule = () => master.namespace.ip([`rule del from ${plan.hostA} lookup 100`]);
+    await scenario({ cluster, master, target, working, failing, loseRule });
+  };
+  return withCluster(
+    guardedSite({ lines: [defaultRoute, ...policyRouting] }),
+    prepared,
+    addServers,
+  );
+}
+
+it('a hand-over is undone, and not repeated, if it stops the sessions that still worked', () =>
+  withLostRule(async ({ cluster, master, target, working, loseRule }) => {
+    await hiddenFaults['a tc filter drops what leaves for the server'].begin(cluster, target);
+    const times = vipTimes(target);
+    await loseRule();
+    await expectOneShortStay(times, 15_000);
+    await working.assertSurvival();
+    await expectBarred(master, target);
+  }));
+
+it('a hand-over stays if some of the sessions that worked go on', () =>
+  withLostRule(async ({ cluster, master, target, working, failing, loseRule }) => {
+    await cluster.openSessions({ host: plan.hostB, sessions: 5, echoPort: 7_002 });
+    await hiddenFaults['a rule that the comparison ignores drops the packets'].begin(
+      cluster,
+      target,
+    );
+    const times = vipTimes(target);
+    await loseRule();
+    await expect
+      .poll(() => judgedMoves(master), { timeout: 15_000 })
+      .toContainEqual(
+        expect.objectContaining({
+          details: expect.objectContaining({
+            move: 'hand-over',
+            result: 'failed',
+            returned: false,
+          }),
+        }),
+      );
+    await Promise.all([working.assertSurvival(), failing.assertSurvival()]);
+    expect(times).toHaveLength(1);
+  }));
 
 it('M1: a firewall that boots with the old rules leaves the traffic where it is', () =>
   withCluster(guardedSite({ priorities: [110, 100] }), async (cluster) => {

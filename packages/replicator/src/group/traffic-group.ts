@@ -458,12 +458,14 @@ export class TrafficGroup {
       joinBar: this.#context.joinBar?.() ?? null,
       failedMove: moveBars?.failure ?? null,
       barsFailback: moveBars?.allowsFailback(this.name, state.group(this.name).epoch) === false,
+      isReclaiming: moveBars?.isReclaiming(this.name) === true,
     };
   }
 
   #step(input: Input): void {
     const next = step(this.#roleOptions, this.#policy, this.#state, input, this.#facts());
     const { name } = next.state.role;
+    const beginsHandOver = next.state.paths.givesWay && !this.#state.paths.givesWay;
     if (input.kind === 'events-lost') this.#dumps.outdate();
     this.#state = next.state;
     for (const effect of next.effects) {
@@ -471,6 +473,7 @@ export class TrafficGroup {
     }
     if (name === 'starting' || name === 'stopped') return;
     this.#alarm.set(next.wakeAtMs);
+    if (beginsHandOver) this.#context.moveBars?.onHandOver(this.name);
     if (isCapturing(this.role)) this.#heartbeat.check();
     if (input.kind === 'activation' || this.#publishedActive !== this.#activeNode)
       this.#context.publish();

@@ -4,7 +4,7 @@ import type { Failover, FailoverCause } from '../views/health.ts';
 const descriptions: Readonly<Record<FailoverCause, (from: string) => string>> = {
   'first-start': () => 'The first node became active.',
   reboot: () => 'No running firewall had the flows.',
-  transfer: () => 'An operator transferred the traffic.',
+  transfer: () => 'The traffic was transferred.',
   drain: (from) => `${from} was drained or shut down.`,
   'node-lost': (from) => `${from} became unreachable.`,
   'keepalived-stopped': (from) => `keepalived stopped on ${from}.`,

@@ -27,7 +27,8 @@ export type Action = { readonly atMs: number } & (
   | { readonly kind: 'drain' | 'undrain' }
   | {
       readonly kind: 'move';
-      readonly move: 'transfer' | 'drain' | 'failback' | 'drill' | 'failover';
+      readonly move: 'transfer' | 'drain' | 'failback' | 'drill' | 'hand-over' | 'failover';
+      readonly isForced?: boolean | undefined;
       readonly origin: string;
       readonly target: string;
       readonly result: 'passed' | 'failed' | 'untested';

@@ -101,8 +101,7 @@ export class Departure {
     const active = (): MovingGroup | undefined => groups.find(({ isActive }) => isActive);
     // Without a quorum, a new MASTER cannot become active.
     const isMaster = policy.movesVips && groups.some(({ activity }) => activity.mastering);
-    const carries =
-      active() !== undefined || isMaster || routes?.attractsTraffic || steering()?.isOwner;
+    const carries = active() !== undefined || isMaster || this.forwards;
     if (carries && !(consensus.status().quorum && this.#hasSuccessor())) {
       throw new RefusalError('not-ready', 'no other member in contact is ready to take over');
     }
@@ -146,6 +145,12 @@ export class Departure {
     this.#dispatch('undrain');
     this.#dependencies.routes?.undrain();
     this.#dependencies.steering()?.undrain();
+  }
+
+  /** Routers or the other firewalls send traffic here, also if this node is a standby. */
+  get forwards(): boolean {
+    const { routes, steering } = this.#dependencies;
+    return routes?.attractsTraffic === true || steering()?.isOwner === true;
   }
 
   get #isRouted(): boolean {

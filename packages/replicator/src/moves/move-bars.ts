@@ -7,11 +7,12 @@ const retryMs = 600_000;
 export class MoveBars {
   /** Why the last move to this firewall has failed. Until that is cleared, the firewall is not ready as a standby. */
   failure: string | null = null;
+  /** Called when this MASTER begins to give a traffic group away for a failed path. */
+  onHandOver: (group: string) => void = () => undefined;
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** By traffic group: the epoch that a failback may end. */
   readonly #failbacks = new Map<string, number>();
-  /** The failure that an operator has set aside for the next move. */
-  #forgiven: string | null = null;
+  readonly #reclaimed = new Set<string>();
   #hasChanged = false;
   #retryAtMs = 0;
 
@@ -29,16 +30,9 @@ export class MoveBars {
     this.#hasChanged = true;
   }
 
-  /** An operator wants to try again. */
+  /** An operator wants to try again, or the traffic has flowed here. */
   forgive(): void {
-    this.#forgiven = this.failure ?? this.#forgiven;
     this.failure = null;
-  }
-
-  /** @param isSettled its origin judges the move, or the traffic has flowed. A forced move alone repairs nothing. */
-  noteArrival(isSettled: boolean): void {
-    if (!isSettled && this.#forgiven !== null) this.noteFailure(this.#forgiven);
-    this.#forgiven = null;
   }
 
   /** Call it regularly. */
@@ -47,6 +41,16 @@ export class MoveBars {
     if (this.failure === null || !this.#hasChanged || nowMs < this.#retryAtMs) return;
     this.#retryAtMs = nowMs + retryMs;
     this.failure = null;
+  }
+
+  /** Whether this firewall takes the group back although its own path fails, because the hand-over has made things worse. */
+  isReclaiming(group: string): boolean {
+    return this.#reclaimed.has(group);
+  }
+
+  setReclaiming(group: string, isReclaiming: boolean): void {
+    if (isReclaiming) this.#reclaimed.add(group);
+    else this.#reclaimed.delete(group);
   }
 
   allowsFailback(group: string, epoch: number): boolean {

@@ -13,6 +13,7 @@ import type {
   AdminPort,
   DrillReport,
   DrillRequest,
+  DrillTraffic,
   ExpectationView,
   FlowEvent,
   FlowOrder,
@@ -37,6 +38,7 @@ import { FlowListing, nextIteration } from './flows/flow-listing.ts';
 import { firstKernelCursor, KernelListing } from './flows/kernel-listing.ts';
 import { NewestFlows } from './flows/newest-flows.ts';
 import { Failbacks } from './guard/failbacks.ts';
+import { HandOvers } from './guard/hand-overs.ts';
 import { MoveGuard, type MoveGuardDependencies } from './guard/move-guard.ts';
 import { PlannedMoves } from './guard/planned-moves.ts';
 import { UnplannedMoves } from './guard/unplanned-moves.ts';
@@ -109,6 +111,10 @@ export class Admin implements AdminPort {
     });
     this.#moves = moves;
     this.#drill = new Drill(node, { ...shared, probe, guard, moves });
+    if (bars) {
+      const handOvers = new HandOvers(node, { ...shared, bars, guard });
+      bars.onHandOver = (group) => handOvers.begin(group);
+    }
     this.#unplannedMoves = new UnplannedMoves(node, bars);
     this.#failbacks = bars
       ? new Failbacks(node, { bars, moves, isGuarding: () => guard.isBusy })
@@ -187,7 +193,11 @@ export class Admin implements AdminPort {
     ];
   }
 
-  transfer(target: string, group: string | null = null, isForced = false): Promise<void> {
+  transfer(
+    target: string,
+    group: string | null = null,
+    isForced = false,
+  ): Promise<readonly DrillTraffic[]> {
     const catchUpMsMax = this.#options.transferTimeoutMs;
     return this.#moves.transfer(target, group, { isForced, catchUpMsMax });
   }

@@ -126,7 +126,7 @@ function lagOf({ readiness }: RoleOptions, { nowMs, waitingSinceMs }: Facts): No
 
 /** A MASTER stays ready until it has a better standby. */
 export function pathFaultOf({ paths }: Readonly<RoleState>, facts: Facts): NotReady | null {
-  if (facts.vrrp.mastering) return null;
+  if (facts.vrrp.mastering || facts.isReclaiming) return null;
   if (facts.reach?.failure) return { reason: 'path', text: facts.reach.failure };
   if (facts.failedMove) {
     const text = `the last move to it has failed: ${facts.failedMove.replace(/\.$/, '')}`;

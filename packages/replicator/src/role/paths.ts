@@ -75,7 +75,7 @@ export function mayReclaim(turn: Turn): boolean {
 
 /** A ready standby has no failure of its own, so it works wherever this firewall does. */
 function hasBetterStandby({ state, facts }: Turn): boolean {
-  if (!facts.vrrp.mastering || state.isCutOff) return false;
+  if (!facts.vrrp.mastering || state.isCutOff || facts.isReclaiming) return false;
   return facts.cluster.members.some(
     ({ id, reachable }) =>
       reachable && facts.log.member(id)?.ready && facts.reach?.successors.includes(id),

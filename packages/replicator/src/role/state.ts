@@ -244,6 +244,8 @@ export interface Facts {
   readonly failedMove?: string | null;
   /** The guard of moves has not allowed a failback in this epoch. */
   readonly barsFailback?: boolean;
+  /** As in `MoveBars`. */
+  readonly isReclaiming?: boolean;
   readonly restore: RestorePhase;
 }
 

@@ -147,8 +147,14 @@ export interface AdminPort {
   /**
    * Moves leadership and, where VRRP follows, the virtual addresses, once the target is in sync. With a traffic group only that moves, and
    * leadership only with the first one (rule A5). Rejects with an `RefusalError`.
+   *
+   * @returns whether the traffic has flowed, for each firewall that has judged the move
    */
-  transfer(target: string, group?: string | null, isForced?: boolean): Promise<void>;
+  transfer(
+    target: string,
+    group?: string | null,
+    isForced?: boolean,
+  ): Promise<readonly DrillTraffic[]>;
   /** Has a ready member take over and, if wanted, gives it back, and measures both; asked of the active node. Rejects with an `RefusalError`. */
   drill(request: DrillRequest): Promise<DrillReport>;
   /** Hands everything over and carries nothing until `undrain`, also not by accident. Rejects with an `RefusalError`. */

@@ -8,7 +8,7 @@ const Result = (description: string) =>
     description,
   });
 
-const TrafficSchema = Type.Object(
+export const MoveTrafficSchema = Type.Object(
   {
     result: Result('It is `passed` only if every interface has passed.'),
     message: Type.String({ description: 'The reason, and after a failure the next step.' }),
@@ -51,7 +51,7 @@ export const DrillReportSchema = Type.Object(
     remark: Nullable(Type.String(), {
       description: 'Describes a failure or a missing measurement.',
     }),
-    traffic: Type.Optional(TrafficSchema),
+    traffic: Type.Optional(MoveTrafficSchema),
   },
   { $id: 'DrillReport' },
 );

@@ -4,7 +4,7 @@
 export { FlowSchema, KeySchema } from '../flows/flow-schema.ts';
 export type { ViewOf } from '../view-of.ts';
 export { ActivationSchema, FailoverSchema } from './activation-schema.ts';
-export { DrillReportSchema } from './drill-schema.ts';
+export { DrillReportSchema, MoveTrafficSchema } from './drill-schema.ts';
 export { ExpectationSchema } from './expectation-schema.ts';
 export { ExplanationSchema } from './explanation-schema.ts';
 export { MemberSchema, StatusSchema } from './status-schema.ts';

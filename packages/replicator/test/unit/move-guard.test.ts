@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { MoveBars } from '../../src/moves/move-bars.ts';
 import { Admin } from '../../src/operator/admin.ts';
@@ -73,6 +73,14 @@ describe('a planned move', () => {
     const { run, masters } = await guarded({ problems: [difference] });
     expect(await run(({ fw1 }) => fw1.drain())).toBeNull();
     expect(masters).toEqual(['fw3']);
+  });
+
+  it('does not drain a standby that forwards, if the other firewalls have other rules', async () => {
+    const { run, cluster } = await guarded({ problems: [difference] });
+    const { departure } = cluster.node('fw2').replicator.parts;
+    vi.spyOn(departure, 'forwards', 'get').mockReturnValue(true);
+    expect(await run(({ fw2 }) => fw2.drain())).toMatch(/Only fw2 has a rule.*--force/);
+    expect(departure.isDrained).toBe(false);
   });
 
   it.each([

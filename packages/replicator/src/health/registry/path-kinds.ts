@@ -49,4 +49,18 @@ export const pathKinds = {
     risksSessions: true,
     check: 'members.paths',
   },
+  'move-failed': {
+    severity: 'error',
+    title: 'Sessions have failed on the firewall that has the traffic',
+    isSelfExplanatory: true,
+    cause:
+      'Live sessions stopped when they moved to that firewall. It has the traffic because the move was forced, or because the other firewall has a fault too.',
+    remedy:
+      'Move the traffic away with `raftwall drain` on that firewall, and repair what the message names. After `raftwall undrain`, test it with `raftwall drill` on the MASTER.',
+    follows: [{ codes: ['path-failed'], scope: 'same-member' }],
+    showAfterMs: momentMs,
+    isShared: true,
+    risksSessions: true,
+    check: 'members.paths',
+  },
 } as const satisfies Record<string, ProblemKind>;

@@ -1,15 +1,18 @@
 import { formats, topic } from '../../calls/topic.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
 
-export type MoveKind = 'transfer' | 'drain' | 'failback' | 'drill';
+/** A `hand-over` leaves a MASTER with a failed path. It is under way before its origin begins to watch. */
+export type MoveKind = 'transfer' | 'drain' | 'failback' | 'drill' | 'hand-over';
 
 /** A move that is a choice. Its *origin* is the firewall that carries the traffic before it. */
 export interface MovePlan {
   readonly id: string;
   readonly kind: MoveKind;
   readonly groups: readonly string[];
-  /** The firewalls that may get the traffic. Only a drain has several. */
+  /** The firewalls that may get the traffic. A drain or a hand-over may have several. */
   readonly targets: readonly string[];
+  /** It is judged, but the traffic never returns. */
+  readonly isForced?: boolean;
 }
 
 export interface MoveOutcome {

@@ -12,11 +12,11 @@ export interface InterfaceFinding {
   readonly family: LiveSession['family'];
   readonly sessions: number;
   readonly continued: number;
-  /** `stayed`: its traffic has not left the origin, which is no fault yet. `stalled`: silent on the target, and resumed on the origin. */
+  /** `stayed`: its traffic has not left the origin, which is no fault yet. `stalled`: silent on the target, and resumed on the origin. `stopped`: silent on a target that keeps the traffic. */
   readonly state: 'continued' | 'quiet' | 'stayed' | (typeof faults)[number];
 }
 
-const faults = ['dropped', 'unanswered', 'stray', 'stalled'] as const;
+const faults = ['dropped', 'unanswered', 'stray', 'stalled', 'stopped'] as const;
 
 /** How long sessions may pause after the move, and how long they may go on through the origin. */
 const patience: Readonly<Record<Mover, { pauseMs: number; strayMs: number }>> = {
@@ -93,6 +93,18 @@ export class Judgement {
     });
   }
 
+  /** For traffic that stays on the target, so that no return can confirm a suspicion. */
+  get findingsWithoutReturn(): readonly InterfaceFinding[] {
+    return this.#interfaces.map(({ finding, silent }) =>
+      !isFault(finding) && this.#areSuspect(silent) ? { ...finding, state: 'stopped' } : finding,
+    );
+  }
+
+  /** No session goes on, neither through the target nor still through the origin. */
+  get isTotalLoss(): boolean {
+    return this.findings.every((it) => it.continued === 0 && it.state !== 'stray');
+  }
+
   get hasFailed(): boolean {
     return this.findings.some(isFault);
   }
@@ -104,10 +116,7 @@ export class Judgement {
 
   /** Sessions have stopped although their hosts work, so the traffic should return. */
   get isSuspect(): boolean {
-    const areAlive = (ends: readonly End[]): boolean =>
-      new Set(ends.map((it) => hostOf(it).address)).size >= manyHosts ||
-      ends.some((it) => this.#isAlive(it));
-    return this.#interfaces.some(({ silent }) => areAlive(silent) && areAlive(silent.map(farEnd)));
+    return this.#interfaces.some(({ silent }) => this.#areSuspect(silent));
   }
 
   /** The hosts of stopped sessions that send nothing. They may have failed just as the traffic moved. */
@@ -133,6 +142,13 @@ export class Judgement {
 
   get #isPauseOver(): boolean {
     return this.#elapsedMs(this.#round) >= patience[this.#mover].pauseMs;
+  }
+
+  #areSuspect(silent: readonly End[]): boolean {
+    const areAlive = (ends: readonly End[]): boolean =>
+      new Set(ends.map((it) => hostOf(it).address)).size >= manyHosts ||
+      ends.some((it) => this.#isAlive(it));
+    return areAlive(silent) && areAlive(silent.map(farEnd));
   }
 
   #isAlive(end: End): boolean {

@@ -19,11 +19,11 @@ export interface MoveGuardDependencies {
   readonly watchTraffic?: ((move: WatchedMove) => Promise<TrafficWatch>) | undefined;
 }
 
-/** A drill brings the traffic back in its own way, and mostly also if it works. */
+/** A drill and a hand-over bring the traffic back in their own way. A drill mostly does so also if it works. */
 export interface OwnReturn {
   readonly isAlways: boolean;
   /** Called when the stay on the target is over. @param mustReturn sessions suffer there */
-  onJudged(mustReturn: boolean): Promise<void>;
+  onJudged?(mustReturn: boolean): Promise<void>;
   run(): Promise<void>;
 }
 
@@ -69,9 +69,13 @@ export class MoveGuard {
     if (this.#isBusy) throw busyError();
     this.#isBusy = true;
     const progress = new MoveProgress(this.#node, plan);
+    const isUnderWay = plan.kind === 'hand-over';
+    if (isUnderWay) progress.start();
     const watch = await this.#dependencies.watchTraffic?.(progress);
-    this.#announce(plan, plan.targets, true);
-    progress.start();
+    if (!isUnderWay) {
+      this.#announce(plan, plan.targets, true);
+      progress.start();
+    }
     const finish = async (): Promise<MoveOutcome> => {
       try {
         return await this.#follow(progress, watch, ownReturn);
@@ -92,7 +96,7 @@ export class MoveGuard {
   ): Promise<MoveOutcome> {
     const mustReturn = (await watch?.follow(() => progress.state)) ?? false;
     await progress.untilDecided();
-    await ownReturn?.onJudged(mustReturn);
+    await ownReturn?.onJudged?.(mustReturn);
     const { plan, target, hasMoved } = progress;
     const unused = plan.targets.filter((it) => it !== target || !hasMoved);
     this.#announce(plan, unused, false);
@@ -129,7 +133,9 @@ export class MoveGuard {
     isUndone: boolean,
   ): Promise<void> {
     const { events, parts, options } = this.#node;
-    const move = { move: plan.kind, origin: options.node, target };
+    // The target records its own result of a hand-over, which also covers the path that has failed here.
+    if (plan.kind === 'hand-over' && result !== 'failed' && !isUndone) return;
+    const move = { move: plan.kind, isForced: plan.isForced, origin: options.node, target };
     events.noteAction({ kind: 'move', atMs: Date.now(), ...move, result, message, isUndone });
     if (result === 'failed') await parts.calls.ask(target, moveFailure, message);
   }

@@ -4,19 +4,13 @@ import { plainText } from '../../health/report.ts';
 import type { MoveBars } from '../../moves/move-bars.ts';
 import { activeOf } from '../../role/state.ts';
 import { until } from '../../tasks.ts';
+import type { DrillTraffic } from '../../views/admin-port.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import type { Switchover } from '../changes/switchover.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import { throughLog } from '../member/quorum.ts';
 import type { Comparison } from '../status/status-board.ts';
-import {
-  beginMove,
-  endMove,
-  type MoveKind,
-  type MoveOutcome,
-  type MovePlan,
-  moveFailure,
-} from './guard-topic.ts';
+import { beginMove, endMove, type MoveOutcome, type MovePlan, moveFailure } from './guard-topic.ts';
 import { busyError } from './move-guard.ts';
 import { differenceOf } from './worse-target.ts';
 
@@ -36,7 +30,7 @@ export interface PlannedMovesDependencies {
 /** A move that its origin is judging. */
 interface Begun {
   readonly origin: string;
-  readonly id: string;
+  readonly plan: MovePlan;
 }
 
 /** The origin and the target each read their whole conntrack table before a move. */
@@ -66,30 +60,35 @@ export class PlannedMoves {
     });
   }
 
-  /** @throws {RefusalError} If the target is worse or not ready, or if the traffic has returned. */
+  /**
+   * @returns the result of each firewall that has given traffic away
+   * @throws {RefusalError} If the target is worse or not ready, or if the traffic has returned.
+   */
   async transfer(
     target: string,
     group: string | null,
     { isForced, catchUpMsMax }: { readonly isForced: boolean; readonly catchUpMsMax: number },
-  ): Promise<void> {
+  ): Promise<DrillTraffic[]> {
     const { switchover, status, sources } = this.#dependencies;
     const names = this.#groupNames.filter((it) => (group ?? it) === it);
     const move = (before?: () => Promise<void>): Promise<void> =>
       throughLog(switchover.run(target, group, catchUpMsMax, before));
     switchover.requireLasting(target, group, status());
-    if (sources === undefined) return await move();
+    if (sources === undefined) return await move().then(() => []);
     if (!isForced) await this.requireNoWorse(target, names);
     await this.forgive(target);
-    if (isForced) return await move();
     const begun: Begun[] = [];
     const begin = async (): Promise<void> => {
+      const plan = { kind: 'transfer', targets: [target], isForced } as const;
       for (const [origin, groups] of this.#origins(names, target))
-        begun.push(...(await this.#begin(origin, 'transfer', groups, [target])));
+        begun.push(...(await this.#begin(origin, { ...plan, groups })));
       // The rules may have changed meanwhile.
-      await this.requireNoWorse(target, names);
+      if (!isForced) await this.requireNoWorse(target, names);
     };
-    const hasReturned = await this.#judged(begun, () => move(begin));
-    if (hasReturned) await throughLog(switchover.runWhenReady(target, group));
+    const outcomes = await this.#judged(begun, () => move(begin));
+    if (outcomes.some((it) => it.hasReturned))
+      await throughLog(switchover.runWhenReady(target, group));
+    return outcomes.flatMap((it) => it.traffic ?? []);
   }
 
   /** @throws {RefusalError} If every other firewall is worse or not ready, or if the traffic has returned. */
@@ -97,23 +96,26 @@ export class PlannedMoves {
     const { node } = this.#node.options;
     const { sources, status } = this.#dependencies;
     const groups = this.#groupNames.filter((it) => this.#activeOf(it) === node);
-    if (sources === undefined || groups.length === 0) return await this.#node.drain();
+    const carries = groups.length > 0 || this.#node.parts.departure.forwards;
+    if (sources === undefined || !carries) return await this.#node.drain();
     const others = status().members.filter((it) => it.id !== node && it.reachable && !it.witness);
-    if (isForced) {
-      if (!others.some(({ ready }) => ready)) for (const { id } of others) await this.forgive(id);
-      return await this.#node.drain();
-    }
+    if (isForced && !others.some(({ ready }) => ready))
+      for (const { id } of others) await this.forgive(id);
     const undrains = this.#undrains;
-    const candidates = await this.#successors(others.map(({ id }) => id));
-    const begun = await this.#begin(node, 'drain', groups, candidates);
+    const choose = async (ids: readonly string[]): Promise<readonly string[]> =>
+      isForced ? ids : await this.#successors(ids);
+    const candidates = await choose(others.map(({ id }) => id));
+    // The routers spread the share of a standby over firewalls that forward already.
+    if (groups.length === 0) return await this.#node.drain();
+    const begun = await this.#begin(node, { kind: 'drain', groups, targets: candidates, isForced });
     const move = async (): Promise<void> => {
-      const targets = await this.#successors(candidates);
+      const targets = await choose(candidates);
       if (undrains !== this.#undrains)
         throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
       await this.#node.drain(targets);
     };
-    const hasReturned = await this.#judged(begun, move);
-    if (hasReturned) await move();
+    const outcomes = await this.#judged(begun, move);
+    if (outcomes.some((it) => it.hasReturned)) await move();
   }
 
   undrain(): void {
@@ -190,32 +192,29 @@ export class PlannedMoves {
   }
 
   /** @returns nothing if the origin cannot judge the move */
-  async #begin(
-    origin: string,
-    kind: MoveKind,
-    groups: readonly string[],
-    targets: readonly string[],
-  ): Promise<Begun[]> {
-    if (targets.length === 0) return [];
-    const plan: MovePlan = { id: randomUUID(), kind, groups, targets };
+  async #begin(origin: string, move: Omit<MovePlan, 'id'>): Promise<Begun[]> {
+    if (move.targets.length === 0) return [];
+    const plan: MovePlan = { id: randomUUID(), ...move };
     const options = { timeoutMs: beginMs, isAwaited: () => isReachable(this.#node, origin) };
     const answer = await this.#node.parts.calls.ask(origin, beginMove, plan, options);
-    if (answer === 'busy') throw busyError();
-    return answer === null ? [] : [{ origin, id: plan.id }];
+    if (answer === 'busy' && !plan.isForced) throw busyError();
+    return answer === 'begun' ? [{ origin, plan }] : [];
   }
 
   /**
-   * @returns whether the traffic has returned for sessions that did not resume on the origin either. The target is not to blame then.
+   * @returns the outcomes. Traffic that has returned in one of them did not resume on the origin either, so the target is not to blame.
    * @throws {RefusalError} If the move has failed.
    */
-  async #judged(begun: readonly Begun[], move: () => Promise<void>): Promise<boolean> {
+  async #judged(begun: readonly Begun[], move: () => Promise<void>): Promise<MoveOutcome[]> {
     let moveError: unknown = null;
     await move().catch((error) => {
       moveError = error;
     });
+    // Nothing that the command does depends on the result of a forced move.
+    const awaited = begun.filter(({ plan }) => !plan.isForced || moveError !== null);
     const outcomes = await Promise.all(
-      begun.map(async ({ origin, id }) => {
-        const request = { id, isCancelled: moveError !== null };
+      awaited.map(async ({ origin, plan }) => {
+        const request = { id: plan.id, isCancelled: moveError !== null };
         const options = { timeoutMs: endMs, isAwaited: () => isReachable(this.#node, origin) };
         const outcome = await this.#node.parts.calls.ask(origin, endMove, request, options);
         if (outcome?.traffic?.result === 'failed') throw failedError(origin, outcome);
@@ -223,7 +222,7 @@ export class PlannedMoves {
       }),
     );
     if (moveError !== null) throw moveError;
-    return outcomes.some((it) => it?.hasReturned);
+    return outcomes.filter((it) => it !== null);
   }
 }
 

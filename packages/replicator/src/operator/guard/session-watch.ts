@@ -89,6 +89,7 @@ export class SessionWatch implements TrafficWatch {
     // A move that has failed leaves nothing to judge.
     this.#hasLeftEarly = state() === 'over';
     if (this.#hasLeftEarly) return false;
+    const { undo = 'any-loss' } = this.#scene;
     const movedRound = this.#round;
     const failuresBefore = this.#failures.has('target') ? 1 : 0;
     for (const session of this.#sessions) session.noteMove(movedRound);
@@ -104,7 +105,9 @@ export class SessionWatch implements TrafficWatch {
         for (const session of this.#sessions) session.noteSettling(round);
       }
       const judgement = await this.#judge(settledRound);
-      if (judgement.hasFailed || (this.#isInDoubt && judgement.isSuspect)) return true;
+      const isSuspect = undo !== 'never' && this.#isInDoubt && judgement.isSuspect;
+      if (judgement.hasFailed || isSuspect)
+        return undo === 'any-loss' || (undo === 'total-loss' && judgement.isTotalLoss);
       if (judgement.isComplete && !isSettling) return false;
       if (this.#isArriving && this.#isQuiet(round - movedRound)) return false;
       const isBlindWatchOver = failuresBefore > 0 && round - settledRound >= blindRounds;
@@ -124,7 +127,9 @@ export class SessionWatch implements TrafficWatch {
     const [failure = null] = this.#failures.values();
     if (this.#judgement === null) return untested(failure ?? left);
     const obstacle = this.#hasLeftEarly ? left : failure;
-    return trafficReport(this.#judgement.findings, this.#scene, obstacle);
+    const hasStayed = this.#scene.undo === 'never' && obstacle === null;
+    const { findings, findingsWithoutReturn } = this.#judgement;
+    return trafficReport(hasStayed ? findingsWithoutReturn : findings, this.#scene, obstacle);
   }
 
   close(): Promise<void> {

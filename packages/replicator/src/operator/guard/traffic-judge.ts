@@ -2,6 +2,7 @@ import type { FlowFields } from '@raftwall/flow-table';
 import { pause } from '../../tasks.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import { CounterService } from './counter-service.ts';
+import type { MovePlan } from './guard-topic.ts';
 import type { Mover } from './judgement.ts';
 import type { CountingKernel } from './port.ts';
 import { sumOf } from './session-history.ts';
@@ -13,7 +14,7 @@ import {
   type TrafficWatch,
   type WatchedMove,
 } from './session-watch.ts';
-import { untested } from './traffic-report.ts';
+import { type Undo, untested } from './traffic-report.ts';
 
 export interface TrafficJudgeDependencies {
   readonly kernel: CountingKernel;
@@ -21,7 +22,8 @@ export interface TrafficJudgeDependencies {
   readonly mover: () => Mover;
 }
 
-const sampleMs = 2_200;
+/** VRRP needs three adverts for a hand-over, and the sample must end before that. */
+const sampleMs = { planned: 2_200, handOver: 300 } as const;
 
 /** Chooses the traffic by which a move is judged, and has the firewalls count its packets. */
 export class TrafficJudge {
@@ -65,7 +67,7 @@ export class TrafficJudge {
   async #sample({ plan }: WatchedMove): Promise<Sample> {
     const { dependencies, selectors } = this.#dependencies.member;
     await this.#counters.use(plan.id, ({ counter }) => counter.sample());
-    await pause(dependencies.clock, sampleMs);
+    await pause(dependencies.clock, sampleMs[plan.kind === 'hand-over' ? 'handOver' : 'planned']);
     const counts = await this.#counters.use(plan.id, ({ counter }) => counter.read());
     return await chooseSample(counts, {
       scan: this.#dependencies.kernel.scan,
@@ -105,6 +107,7 @@ export class TrafficJudge {
         return move.target;
       },
       mover,
+      undo: undoOf(move.plan),
     };
     const watch = new SessionWatch(scene, isOlder ? sessions : [...sessions, ...services], {
       read: (firewall) => (firewall === 'origin' ? counters.read(id) : readTargets()),
@@ -120,7 +123,12 @@ export class TrafficJudge {
         await Promise.allSettled([counters.end(id), ...ends]);
       },
     });
-    await watch.takeBaseline();
+    if (move.plan.kind !== 'hand-over') await watch.takeBaseline();
     return watch;
   }
+}
+
+function undoOf({ kind, isForced }: MovePlan): Undo {
+  if (isForced) return 'never';
+  return kind === 'hand-over' ? 'total-loss' : 'any-loss';
 }

@@ -2,10 +2,15 @@ import type { DrillInterface, DrillTraffic } from '../../views/admin-port.ts';
 import { listText } from '../../wording.ts';
 import { type InterfaceFinding, isFault, type Mover } from './judgement.ts';
 
+/** When the traffic returns. A hand-over repairs other sessions, so it is undone only if none of those that worked goes on. */
+export type Undo = 'any-loss' | 'total-loss' | 'never';
+
 export interface DrillScene {
   readonly origin: string;
   readonly target: string;
   readonly mover: Mover;
+  /** Default: `any-loss`. */
+  readonly undo?: Undo;
 }
 
 export function untested(reason: string): DrillTraffic {
@@ -61,6 +66,8 @@ function stateText(state: InterfaceFinding['state'], names: string, scene: Drill
       return `${target} forwarded live sessions to ${names}, but received no answers. Check its switch port, its VLAN and its routes, and that the neighbors accept gratuitous ARP.`;
     case 'stalled':
       return `The sessions on ${names} stalled on ${target}, and resumed on ${origin}. Check the switch port, the VLAN and the routes of ${target}, and that the neighbors accept gratuitous ARP.`;
+    case 'stopped':
+      return `The sessions on ${names} stopped when they moved to ${target}, although their hosts work. Check the switch port, the VLAN and the routes of ${target}.`;
     case 'stray':
       return `A neighbor on ${names} kept sending to ${origin}, so a crash of ${origin} would break its sessions. ${strayAdvice(scene)}`;
   }

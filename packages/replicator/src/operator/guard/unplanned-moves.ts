@@ -13,6 +13,8 @@ type PathChecks = NonNullable<AdministeredGroup['reach']>;
 interface Arrival {
   readonly origin: string;
   readonly atMs: number;
+  /** That of an earlier move, which this one may disprove. */
+  readonly failure: string | null;
 }
 
 /**
@@ -57,8 +59,9 @@ export class UnplannedMoves {
     const origin = this.#origins.get(name);
     if (origin === undefined || !activity.mastering || !hasTakenOver) return;
     const atMs = dependencies.clock.nowMs();
-    if (atMs < (this.#expected.get(name) ?? 0)) this.#bars?.noteArrival(true);
-    else this.#arrivals.set(name, { origin, atMs });
+    const isExpected = atMs < (this.#expected.get(name) ?? 0);
+    if (!isExpected)
+      this.#arrivals.set(name, { origin, atMs, failure: this.#bars?.failure ?? null });
     this.#origins.delete(name);
     this.#expected.delete(name);
   }
@@ -77,7 +80,7 @@ export class UnplannedMoves {
     const result: Result = failure
       ? { result: 'failed', message: `${failure.message}.` }
       : resultOf(answered, silent);
-    this.#bars?.noteArrival(result.result === 'passed');
+    if (result.result === 'passed' && this.#bars?.failure === arrival.failure) this.#bars.forgive();
     events.noteAction({
       kind: 'move',
       atMs: Date.now(),

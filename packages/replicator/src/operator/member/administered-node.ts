@@ -81,7 +81,7 @@ export interface AdministeredNode extends TableNode {
   readonly isBarred: boolean;
   readonly parts: {
     readonly consensus: Consensus;
-    readonly departure: { readonly isDrained: boolean };
+    readonly departure: { readonly isDrained: boolean; readonly forwards?: boolean };
     readonly firewall?: {
       readonly proof: ProofParts;
       readonly meter?: { readonly isIdle: boolean };

@@ -18,7 +18,7 @@ export function trafficReportOf(firewall: Firewall): TrafficReport {
     ? steeringProblems(firewall.options.node, steering)
     : asymmetryProblems(firewall);
   const { hook, options } = firewall;
-  problems.push(...pathProblems(firewall));
+  problems.push(...pathProblems(firewall), ...moveProblems(firewall));
   if (hook?.failure) problems.push(problem('failover-hook-failed', options.node, hook.failure));
   if (hook?.isPending) {
     const text = `${options.node} is the active node, but its hook has not finished moving the traffic.`;
@@ -40,6 +40,14 @@ function pathProblems({ groups, options }: Firewall): Problem[] {
     .filter((it) => dead.includes(it) || !dead.some((other) => other.interface === it.interface))
     .slice(0, pathProblemsMax)
     .map((it) => pathProblem(options.node, it));
+}
+
+/** A standby gives the same failure as its not-ready reason. */
+function moveProblems({ context, groups, options: { node } }: Firewall): Problem[] {
+  const failure = context.moveBars?.failure;
+  if (!failure || !groups.some(({ activity }) => activity.mastering)) return [];
+  const text = `${node} has the traffic, although the last move to it has failed. ${failure}`;
+  return [problem('move-failed', node, text)];
 }
 
 function asymmetryProblems({
