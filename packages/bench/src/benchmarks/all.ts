@@ -18,6 +18,7 @@ import { sets } from './sets.ts';
 import { start } from './start.ts';
 import { steering } from './steering.ts';
 import { takeover } from './takeover.ts';
+import { transfer } from './transfer.ts';
 import { wrk } from './wrk.ts';
 
 /** In the order of the page. The name `all` runs these. */
@@ -43,6 +44,7 @@ export const unpublished: readonly Benchmark[] = [
   cpu,
   crash,
   takeover,
+  transfer,
   restore,
   steering,
   routed,

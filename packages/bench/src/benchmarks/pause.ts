@@ -1,12 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster, type Firewall, plan, reniceThreads, waitFor } from '@raftwall/lab';
+import { Cluster, type Firewall, reniceThreads, waitFor } from '@raftwall/lab';
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
-import { prefer } from '../lab/launcher.ts';
-import { AskedProcess } from '../load/asked-process.ts';
+import { openStream, streamRule } from '../lab/stream.ts';
 import { repliedFlows } from '../load/flow-set.ts';
-import type { StreamAnswer, StreamRequest } from '../load/stream-process.ts';
 
 const tableFlows = 100_000;
 /** Those of ready firewalls, because the priority is part of a standby's wait. */
@@ -42,7 +40,7 @@ pause is the longest silence at the client. Then it boots and takes the VIPs bac
 };
 
 function withRaftwall(options: Options): Promise<Sample[]> {
-  const cluster = { fastFailover: true, rules: { extra: ['-A FORWARD -i eth1 -p udp -j ACCEPT'] } };
+  const cluster = { fastFailover: true, rules: { extra: [streamRule] } };
   return Lab.use('raftwall', { ...options, cluster }, async (lab) => {
     const expected = await fill(lab, options.flows ?? tableFlows);
     return powerLosses(lab.cluster, options.runs, async (booted) => {
@@ -80,25 +78,20 @@ async function powerLosses(
   start: (booted: Firewall) => Promise<Sample>,
 ): Promise<Sample[]> {
   const first = cluster.firewalls[0]!;
-  const [client, server] = [cluster.topology.hostA, cluster.topology.hostB].map(
-    ({ name }) => new AskedProcess<StreamRequest, StreamAnswer>('stream-process.js', [], name),
-  );
   const takers = new Set<Firewall>();
   for (const it of cluster.firewalls) it.on('virtualAddress', (has) => has && takers.add(it));
   const isHome = (): true | null =>
     cluster.firewalls.every((it) => it.holdsVirtualAddress === (it === first)) || null;
   await waitFor('the first firewall has the VIPs', isHome);
-  await server!.ask({ kind: 'serve' });
-  await client!.ask({ kind: 'open', host: plan.hostB });
-  for (const it of [client!, server!]) prefer(it.pid);
+  const takePauseMs = await openStream(cluster);
   const samples: Sample[] = [];
   while (samples.length < runs) {
     await sleep(500);
     takers.clear();
-    await client!.ask({ kind: 'pause' });
+    await takePauseMs();
     await first.powerLoss();
     await sleep(1_000);
-    const { pauseMs } = await client!.ask({ kind: 'pause' });
+    const pauseMs = await takePauseMs();
     const rivals = takers.size - 1;
     await first.powerOn();
     samples.push({ pause: pauseMs, rivals, ...(await start(first)) });
