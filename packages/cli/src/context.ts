@@ -14,6 +14,7 @@ export interface GlobalOptions {
   readonly tokenFile?: string;
   readonly caFile?: string;
   readonly json?: boolean;
+  readonly verbose?: boolean;
 }
 
 /** What a command works with. */
@@ -25,6 +26,8 @@ export interface CommandContext {
   readonly isOnThisMachine: boolean;
   readonly terminal: Terminal;
   readonly json: boolean;
+  /** Without it, a command prints its result and what needs action. JSON is always complete. */
+  readonly verbose: boolean;
 }
 
 /** Does its work and says how it ended. */

@@ -11,5 +11,6 @@ export function addGlobalOptions(command: Command): Command {
     .option('--url <url>', 'connect to the API at this URL instead')
     .option('--token-file <file>', 'with --url: file that contains the bearer token')
     .option('--ca-file <file>', "with --url: CA (PEM) of the API's certificate")
-    .option('--json', 'print JSON');
+    .option('--json', 'print JSON')
+    .option('--verbose', 'also print details that need no action, such as passed checks');
 }

@@ -34,10 +34,11 @@ export async function main(argv: readonly string[], environment: Environment): P
     if (choice === null) return EXIT.done;
     const client = createClient(choice.options, environment.variables);
     const json = choice.options.json === true;
+    const verbose = choice.options.verbose === true;
     const isTargetNamed = namesTarget(choice.options, environment.variables);
     const isOnThisMachine = choice.options.url === undefined;
     const { terminal } = environment;
-    return await choice.run({ client, isTargetNamed, isOnThisMachine, terminal, json });
+    return await choice.run({ client, isTargetNamed, isOnThisMachine, terminal, json, verbose });
   } catch (error) {
     const code = report(error, environment.terminal);
     // Notify scripts written for conntrackd test for exactly 1.

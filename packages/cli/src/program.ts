@@ -326,6 +326,7 @@ const CONFIG_DEFAULT = '/etc/raftwall/raftwall.yaml';
 const KEEPALIVED_DEFAULT = '/etc/keepalived/keepalived.conf';
 
 const AFTER_HELP = `
+Run raftwall COMMAND --help for the arguments and options of a command.
 conntrackd's options -i -e -x -c -f -F -R -B -n -t -s -k are accepted too; see raftwall -s --help.
 
 Exit codes: 0 done, 1 refused or failed, 2 usage, 3 daemon unreachable, 4 not ready (status --wait-ready).`;

@@ -37,7 +37,7 @@ export function asksForVerb(argv: readonly string[]): boolean {
   for (let at = 0; at < argv.length; at += 1) {
     const argument = argv[at] ?? '';
     if (WITH_VALUE.has(argument)) at += 1;
-    else if (!/^--(json|yes|socket=|url=|token-file=|ca-file=)/.test(argument)) {
+    else if (!/^--(json|verbose|yes|socket=|url=|token-file=|ca-file=)/.test(argument)) {
       return /^-[iexcfFRBntsk]$/.test(argument);
     }
   }

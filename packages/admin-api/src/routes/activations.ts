@@ -11,6 +11,7 @@ export function addActivationRoutes(app: App, { node }: RouteContext): void {
     {
       schema: {
         querystring: Type.Object({ consistency }, { additionalProperties: false }),
+        operationId: 'listActivations',
         summary: 'The last 100 activations, accepted or refused, newest last',
         response: { 200: Type.Array(ActivationSchema) },
       },
@@ -24,6 +25,7 @@ export function addActivationRoutes(app: App, { node }: RouteContext): void {
     '/v1/failovers',
     {
       schema: {
+        operationId: 'listFailovers',
         summary:
           'The changes of the active node with time, cause and outage, newest last; needs no quorum',
         response: { 200: Type.Array(FailoverSchema) },

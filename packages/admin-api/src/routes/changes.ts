@@ -64,6 +64,7 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
+        operationId: 'transfer',
         summary: 'Move leadership and the VIPs to a member, once it has caught up',
         body: TransferSchema,
         response: { 200: TransferredSchema },
@@ -79,6 +80,7 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
+        operationId: 'drain',
         summary: 'Move traffic and leadership off this node until `undrain` or a restart',
         querystring: Type.Object({
           persistent: Type.Optional(
@@ -98,7 +100,11 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
     '/v1/undrain',
     {
       config: { role: 'operator' },
-      schema: { summary: 'Return a drained node to service', response: { 200: DrainedSchema } },
+      schema: {
+        operationId: 'undrain',
+        summary: 'Return a drained node to service',
+        response: { 200: DrainedSchema },
+      },
     },
     async () => {
       await node.undrain();
@@ -110,6 +116,7 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'admin' },
       schema: {
+        operationId: 'setFlowLimit',
         summary: 'Set the maximum number of replicated flows, on all members',
         body: LimitSchema,
         response: { 200: Type.Object({ flowsMax: Type.Integer() }) },
@@ -125,6 +132,7 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
+        operationId: 'reconcile',
         summary: 'Resync the kernel and the replicated table, and wait for the result',
         body: ReconcileSchema,
         response: { 200: ReconciledSchema },

@@ -13,7 +13,13 @@ const HIDDEN = '(hidden)';
 export function addConfigRoutes(app: App, { config }: RouteContext): void {
   app.get(
     '/v1/config',
-    { schema: { summary: 'Get the running configuration', response: { 200: ConfigSchema } } },
+    {
+      schema: {
+        operationId: 'getConfig',
+        summary: 'Get the running configuration',
+        response: { 200: ConfigSchema },
+      },
+    },
     () => withoutSecrets(typeof config === 'function' ? config() : config),
   );
 }

@@ -27,6 +27,7 @@ export function addDrillRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
+        operationId: 'drill',
         summary: 'Move the traffic to a ready member and back, and check that sessions go on',
         body: RequestSchema,
         response: { 200: DrillReportSchema },

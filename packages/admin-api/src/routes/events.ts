@@ -68,6 +68,7 @@ export function addEventRoutes(app: App, context: RouteContext): void {
     {
       config: { produces: [EVENT_STREAM] },
       schema: {
+        operationId: 'streamEvents',
         summary: 'The events of this node, as server-sent events',
         querystring: EventsQuerySchema,
         response: { 200: Type.String({ description: 'data: one NodeEvent as JSON.' }) },
@@ -89,6 +90,7 @@ export function addEventRoutes(app: App, context: RouteContext): void {
     '/v1/events/recent',
     {
       schema: {
+        operationId: 'listRecentEvents',
         summary: 'The recent events of this node, oldest first',
         querystring: RecentQuerySchema,
         response: { 200: Type.Array(EventSchema) },

@@ -11,6 +11,7 @@ export function addExpectationRoutes(app: App, { node, turn }: RouteContext): vo
     '/v1/expectations',
     {
       schema: {
+        operationId: 'listExpectations',
         summary: 'List the replicated expectations',
         querystring: Type.Object({ consistency }, { additionalProperties: false }),
         response: { 200: Type.Array(ExpectationSchema) },

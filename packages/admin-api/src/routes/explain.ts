@@ -22,6 +22,7 @@ export function addExplainRoutes(app: App, { node }: RouteContext): void {
     '/v1/explain',
     {
       schema: {
+        operationId: 'explainFlows',
         summary: 'Show whether matching flows would survive a failover',
         querystring: QuerySchema,
         response: { 200: ExplanationSchema },

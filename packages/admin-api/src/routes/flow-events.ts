@@ -19,6 +19,7 @@ export function addFlowEventRoutes(app: App, context: RouteContext): void {
     {
       config: { produces: [EVENT_STREAM] },
       schema: {
+        operationId: 'streamFlowEvents',
         summary: 'Stream flow events as server-sent events',
         querystring: WatchQuerySchema,
         response: {

@@ -55,6 +55,7 @@ export function addFlowOrderRoutes(app: App, { node }: RouteContext, access: Acc
     {
       config: { role: 'operator' },
       schema: {
+        operationId: 'deleteFlows',
         summary: 'Delete the flows that match (on a firewall that forwards)',
         querystring: ChangeQuerySchema,
         response: { 200: DeletedSchema },
@@ -67,6 +68,7 @@ export function addFlowOrderRoutes(app: App, { node }: RouteContext, access: Acc
     {
       config: { role: 'operator' },
       schema: {
+        operationId: 'markFlows',
         summary: 'Set the mark of the flows that match (on a firewall that forwards)',
         querystring: ChangeQuerySchema,
         body: MarkSchema,
@@ -80,6 +82,7 @@ export function addFlowOrderRoutes(app: App, { node }: RouteContext, access: Acc
     {
       config: { role: 'operator' },
       schema: {
+        operationId: 'deleteFlow',
         summary: 'Delete one flow (on a firewall that forwards)',
         params: OneSchema,
         response: { 200: DeletedSchema },
@@ -92,6 +95,7 @@ export function addFlowOrderRoutes(app: App, { node }: RouteContext, access: Acc
     {
       config: { role: 'operator' },
       schema: {
+        operationId: 'markFlow',
         summary: 'Set the mark of one flow (on a firewall that forwards)',
         params: OneSchema,
         body: MarkSchema,

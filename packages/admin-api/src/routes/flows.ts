@@ -61,6 +61,7 @@ export function addFlowRoutes(app: App, context: RouteContext): void {
     {
       config: { produces: ['application/json', NDJSON] },
       schema: {
+        operationId: 'listFlows',
         summary: 'List the replicated flows',
         querystring: FlowsQuerySchema,
         response: { 200: Type.Array(FlowSchema) },
@@ -88,6 +89,7 @@ function addCountRoute(app: App, node: AdminPort, streams: FlowStreams): void {
     '/v1/flows/count',
     {
       schema: {
+        operationId: 'countFlows',
         summary: 'Count the replicated flows that match',
         querystring: CountQuerySchema,
         response: { 200: Type.Object({ count: Type.Integer() }) },
@@ -110,6 +112,7 @@ function addOneFlowRoute(app: App, node: AdminPort): void {
     '/v1/flows/:key',
     {
       schema: {
+        operationId: 'getFlow',
         summary: 'Get one flow',
         params: OneSchema,
         querystring: Type.Object({ consistency }, { additionalProperties: false }),

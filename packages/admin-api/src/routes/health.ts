@@ -21,7 +21,11 @@ export function addHealthRoutes(app: App, { node }: RouteContext): void {
     {
       exposeHeadRoute: true,
       config: { role: 'open', urgent: 'always' },
-      schema: { summary: 'Whether the daemon answers', response: { 200: HealthSchema } },
+      schema: {
+        operationId: 'getHealth',
+        summary: 'Whether the daemon answers',
+        response: { 200: HealthSchema },
+      },
     },
     () => ({ status: 'ok' as const }),
   );
@@ -31,6 +35,7 @@ export function addHealthRoutes(app: App, { node }: RouteContext): void {
       exposeHeadRoute: true,
       config: { role: 'open', urgent: 'always' },
       schema: {
+        operationId: 'getReadiness',
         summary: 'Whether the node is ready to take over; 503 with the reason',
         querystring: ReadyQuerySchema,
         response: { 200: ReadySchema },

@@ -43,6 +43,7 @@ export function addMemberRoutes(app: App, { node }: RouteContext): void {
     {
       config,
       schema: {
+        operationId: 'addMember',
         summary: 'Add a member as a learner',
         body: AddSchema,
         response,
@@ -59,6 +60,7 @@ export function addMemberRoutes(app: App, { node }: RouteContext): void {
   };
   for (const kind of ['promote', 'remove'] as const) {
     const schema = {
+      operationId: `${kind}Member`,
       summary: summaries[kind],
       body: kind === 'remove' ? RemoveSchema : OneSchema,
       response,

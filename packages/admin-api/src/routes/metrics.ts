@@ -10,6 +10,7 @@ export function addMetricsRoutes(app: App, { registry }: RouteContext): void {
     {
       config: { produces: [registry.contentType] },
       schema: {
+        operationId: 'getMetrics',
         summary: 'Get the metrics in Prometheus text format',
         response: { 200: Type.String() },
       },

@@ -36,6 +36,7 @@ export function addReportRoutes(app: App, { bugReport, trial, charts }: RouteCon
     {
       config: { role: 'admin' },
       schema: {
+        operationId: 'getBugReport',
         summary: 'Collect status, configuration, rules and log of all members, without secrets',
         response: { 200: Type.Array(ReportSchema) },
       },
@@ -46,6 +47,7 @@ export function addReportRoutes(app: App, { bugReport, trial, charts }: RouteCon
     '/v1/trial',
     {
       schema: {
+        operationId: 'getTrial',
         summary: 'The CPU, memory and disk that raftwalld uses on each firewall that answers',
         response: { 200: Type.Array(TrialSchema) },
       },
@@ -56,6 +58,7 @@ export function addReportRoutes(app: App, { bugReport, trial, charts }: RouteCon
     '/v1/charts',
     {
       schema: {
+        operationId: 'getCharts',
         summary: "The last ten minutes of the dashboard's charts, oldest first",
         response: { 200: Type.Array(SampleSchema) },
       },

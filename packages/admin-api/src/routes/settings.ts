@@ -92,7 +92,7 @@ export function addSettingsRoutes(app: App, { settings }: RouteContext, access: 
       {
         config: { role },
         bodyLimit: 2 * textLengthMax,
-        schema: { summary, body: FileSchema, response },
+        schema: { operationId: `${verb}Settings`, summary, body: FileSchema, response },
       },
       async (request, reply) =>
         reply.send(await port().apply(request.body.text, by(request), verb === 'diff')),
@@ -103,6 +103,7 @@ export function addSettingsRoutes(app: App, { settings }: RouteContext, access: 
     {
       config: { role: 'admin' },
       schema: {
+        operationId: 'rollBackSettings',
         summary: 'Commit an earlier revision of the cluster settings again',
         body: RollbackSchema,
         response,
@@ -117,6 +118,7 @@ export function addSettingsRoutes(app: App, { settings }: RouteContext, access: 
     '/v1/config/history',
     {
       schema: {
+        operationId: 'listSettingsRevisions',
         summary: 'The last 20 revisions of the cluster settings that this node has, oldest first',
         response: { 200: Type.Array(RevisionSchema) },
       },

@@ -10,6 +10,7 @@ export function addShutdownRoutes(app: App, { shutDown }: RouteContext): void {
     {
       config: { role: 'admin' },
       schema: {
+        operationId: 'shutDown',
         summary: 'Hand the traffic over and shut the daemon down, like SIGTERM',
         response: {
           200: Type.Object({

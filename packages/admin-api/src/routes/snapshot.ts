@@ -31,6 +31,7 @@ export function addSnapshotRoutes(app: App, context: RouteContext): void {
     {
       config,
       schema: {
+        operationId: 'createSnapshot',
         summary: 'Create a snapshot; the node keeps the newest',
         response: { 200: SnapshotSchema },
       },
@@ -43,6 +44,7 @@ export function addSnapshotRoutes(app: App, context: RouteContext): void {
     {
       config: { ...config, produces: [BYTES] },
       schema: {
+        operationId: 'downloadSnapshot',
         summary: 'Download the newest snapshot, for `raftwall snapshot restore`',
         response: { 200: Type.String({ format: 'binary' }) },
       },

@@ -10,6 +10,7 @@ export function addStatusRoutes(app: App, { node }: RouteContext): void {
     {
       config: { urgent: 'on-socket' },
       schema: {
+        operationId: 'getStatus',
         summary: 'The state and health of this node and its cluster',
         response: { 200: StatusSchema },
       },
@@ -20,6 +21,7 @@ export function addStatusRoutes(app: App, { node }: RouteContext): void {
     '/v1/members',
     {
       schema: {
+        operationId: 'listMembers',
         summary: 'The members of the cluster',
         response: { 200: Type.Array(MemberSchema) },
       },

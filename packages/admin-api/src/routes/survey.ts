@@ -8,6 +8,7 @@ export function addSurveyRoutes(app: App, { node }: RouteContext): void {
     '/v1/survey',
     {
       schema: {
+        operationId: 'getSurvey',
         summary: 'The host facts of every member, for comparison',
         response: { 200: SurveySchema },
       },

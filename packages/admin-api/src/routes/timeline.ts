@@ -82,6 +82,7 @@ export function addTimelineRoutes(app: App, { timeline }: RouteContext): void {
     '/v1/timeline',
     {
       schema: {
+        operationId: 'getTimeline',
         summary: 'The stored events of all reachable members, oldest first; needs no quorum',
         querystring: QuerySchema,
         response: { 200: TimelineSchema },

@@ -35,6 +35,7 @@ const members = Type.Array(
 );
 
 const joinSchema = {
+  operationId: 'createJoinToken',
   summary: 'Create a token with which one node can join the cluster',
   body: Type.Object(
     {
@@ -57,6 +58,7 @@ const replace = Type.Optional(
 );
 
 const createSchema = {
+  operationId: 'createApiToken',
   summary: 'Create an API token on all members',
   body: Type.Object({ name, role, replace }, strict),
   response: {
@@ -69,6 +71,7 @@ const createSchema = {
 };
 
 const revokeSchema = {
+  operationId: 'revokeApiToken',
   summary: 'Revoke an API token on all members',
   body: Type.Object({ name }, strict),
   response: { 200: members },
@@ -76,11 +79,13 @@ const revokeSchema = {
 
 const member = Type.String({ description: 'The member that accepts it.' });
 const joinListSchema = {
+  operationId: 'listJoinTokens',
   summary: 'List the join tokens that can still be used',
   response: { 200: Type.Array(Type.Object({ id, member, createdBy, expiresAt })) },
 };
 
 const joinRevokeSchema = {
+  operationId: 'revokeJoinToken',
   summary: 'Revoke a join token',
   body: Type.Object({ id }, strict),
   response: { 200: Type.Object({ id }) },
@@ -88,6 +93,7 @@ const joinRevokeSchema = {
 
 const replicated = Type.Boolean({ description: "False if it is only in this node's files." });
 const listSchema = {
+  operationId: 'listApiTokens',
   summary: 'List the API tokens that this node accepts',
   response: {
     200: Type.Array(

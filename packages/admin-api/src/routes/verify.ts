@@ -8,6 +8,7 @@ export function addVerifyRoutes(app: App, { node }: RouteContext): void {
     '/v1/verify',
     {
       schema: {
+        operationId: 'verify',
         summary: 'Compares the kernel with the table, and the members with one another',
         response: { 200: VerifySchema },
       },
@@ -19,6 +20,7 @@ export function addVerifyRoutes(app: App, { node }: RouteContext): void {
     {
       config: { role: 'operator' },
       schema: {
+        operationId: 'repair',
         summary: 'Repairs the differences between kernel and table on every member, then compares',
         response: { 200: VerifySchema },
       },

@@ -13,6 +13,7 @@ interface Document {
 }
 
 interface Operation {
+  readonly operationId?: string;
   readonly summary: string;
   readonly parameters?: readonly { readonly name: string; readonly schema: unknown }[];
   readonly requestBody?: { readonly content: Record<string, { schema: unknown }> };
@@ -106,6 +107,16 @@ it('the document names every route with its answers', async () => {
     'post /v1/verify 200,default',
     'put /v1/flows/limit 200,default',
   ]);
+});
+
+it('each operation has its own id, which a client generator can use as the name of a method', async () => {
+  const { paths } = await readDocument();
+  const ids = Object.values(paths).flatMap((methods) =>
+    Object.values(methods).map(({ operationId }) => operationId),
+  );
+  expect(ids.filter((it) => !/^[a-z][a-zA-Z]+$/.test(it ?? ''))).toEqual([]);
+  expect(new Set(ids).size).toBe(ids.length);
+  expect(paths['/v1/status']?.['get']?.operationId).toBe('getStatus');
 });
 
 it('the document describes parameters, media types and bodies', async () => {

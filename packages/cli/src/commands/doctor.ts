@@ -8,7 +8,7 @@ import { jsonText } from '../output/table.ts';
 
 /** `doctor`: 0 when nothing is wrong that loses flows, 1 when something is. */
 export function doctor(options: DiagnosisOptions): Run {
-  return async ({ client, isTargetNamed, terminal, json }) => {
+  return async ({ client, isTargetNamed, terminal, json, verbose }) => {
     const findings = await diagnose(options, {
       host: thisHost,
       // The daemon of that configuration, unless another one was named.
@@ -18,9 +18,9 @@ export function doctor(options: DiagnosisOptions): Run {
           : new AdminClient(new NodeTransport({ socketPath: config.api.socket })),
     });
     const isWell = findings.every(({ severity }) => severity !== 'error');
-    await terminal.out(
-      json ? jsonText({ ok: isWell, findings }) : findingsText(findings, terminal),
-    );
+    // The operator has to make a skipped check by hand.
+    const text = findingsText(findings, terminal, verbose ? 'ok' : 'skipped');
+    await terminal.out(json ? jsonText({ ok: isWell, findings }) : text);
     return isWell ? EXIT.done : EXIT.refused;
   };
 }

@@ -19,9 +19,10 @@ const ANSWER_MS_MIN = 5000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** `status`: what the node knows of itself. */
-export const status: Run = async ({ client, terminal, json }) => {
+export const status: Run = async ({ client, terminal, json, verbose }) => {
   const answer = await client.status();
-  await terminal.out(json ? jsonText(answer) : statusText(answer, terminal));
+  const view = verbose ? 'verbose' : 'summary';
+  await terminal.out(json ? jsonText(answer) : statusText(answer, terminal, view));
   return EXIT.done;
 };
 

@@ -11,12 +11,14 @@ const styles: Readonly<Record<Severity, Style>> = {
 const order: readonly Severity[] = ['ok', 'skipped', 'warning', 'error'];
 const indent = ' '.repeat(9);
 
-/** The worst last, where a person looks first; of what is right one line each. */
+/** The worst last, where a person looks first. @param least findings below this severity are only counted */
 export function findingsText(
   findings: readonly Finding[],
   terminal: Pick<Terminal, 'isInteractive'>,
+  least: Severity,
 ): string {
-  const sorted = order.flatMap((severity) => findings.filter((it) => it.severity === severity));
+  const listed = order.slice(order.indexOf(least));
+  const sorted = listed.flatMap((severity) => findings.filter((it) => it.severity === severity));
   const [right, skipped = 0, warnings = 0, errors = 0] = order.map(
     (severity) => findings.filter((it) => it.severity === severity).length,
   );

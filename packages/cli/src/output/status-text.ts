@@ -17,11 +17,17 @@ type Paint = (style: Style, text: string) => string;
 
 const styles = { ok: 'good', warning: 'warn', error: 'bad' } as const;
 
-/** The summary, the problems, the members, and then the details of this node. @param isBrief leaves out causes and remedies */
+/** `summary` has the result and what needs action. `live` has the details of `verbose`, but no causes, remedies or advice. */
+type View = 'summary' | 'verbose' | 'live';
+
+/** This advice describes a site that works as it is. */
+const informationalAdvice: readonly string[] = ['two-voters', 'local-difference'];
+
+/** The summary, the problems, the members, and then the details of this node. */
 export function statusText(
   status: NodeStatus,
   terminal: Pick<Terminal, 'isInteractive'>,
-  isBrief = false,
+  view: View = 'summary',
 ): string {
   // No detail is red unless the verdict is.
   const worst = status.health.severity === 'error' ? 'bad' : 'warn';
@@ -47,10 +53,24 @@ export function statusText(
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
     ...sharedEntries(status, paint),
   ];
-  return `${healthText(status, paint, isBrief)}${membersText(status.members, status.quorum)}\n${trafficText(status)}${groupsText(status)}${pairs(entries)}`;
+  const names = summaryNames(status);
+  const shown = entries.filter(([name]) => view !== 'summary' || names.includes(name));
+  return `${healthText(status, paint, view)}${membersText(status.members, status.quorum)}\n${trafficText(status)}${groupsText(status)}${pairs(shown)}`;
 }
 
-function healthText({ health }: NodeStatus, paint: Paint, isBrief: boolean): string {
+/** The entries of the summary. If one of the others needs action, a problem reports it. */
+function summaryNames({ ready, witness, members, restore }: NodeStatus): string[] {
+  const interfaces = members.flatMap(({ paths }) => paths?.interfaces ?? []);
+  return [
+    ...['node', 'coverage', 'routing', 'steering', 'flows', 'sync'],
+    ...(ready || witness ? [] : ['ready']),
+    ...(interfaces.every(({ state }) => state === 'works') ? [] : ['paths']),
+    ...(restore?.outcome === 'not-needed' ? [] : ['last boot']),
+  ];
+}
+
+function healthText({ health }: NodeStatus, paint: Paint, view: View): string {
+  const isBrief = view === 'live';
   const problems = groupedProblems(health).map(
     ({ code, severity, message, cause, remedy, consequences }) =>
       [
@@ -65,6 +85,7 @@ function healthText({ health }: NodeStatus, paint: Paint, isBrief: boolean): str
   const planned = plannedText(health);
   if (planned !== null) problems.push(`${paint('warn', 'planned')}  ${planned}\n`);
   for (const { code, message } of isBrief ? [] : groupedAdvice(health)) {
+    if (view === 'summary' && informationalAdvice.includes(code)) continue;
     problems.push(`${paint('dim', `advice   ${message} [${code}]`)}\n`);
   }
   const list = problems.length === 0 ? '' : `${problems.join('')}\n`;

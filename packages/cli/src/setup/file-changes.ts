@@ -46,6 +46,24 @@ export function keepalivedChanges(
   });
 }
 
+/** Which changes are printed as a diff. Of the others, only the file is named. */
+export type DiffScope = 'all' | 'edits' | 'none';
+
+/** An operator who is asked must see the edits of existing files. */
+export function diffScopeOf(
+  { yes, dryRun }: { readonly yes?: boolean; readonly dryRun?: boolean },
+  verbose: boolean,
+): DiffScope {
+  if (verbose || dryRun) return 'all';
+  return yes ? 'none' : 'edits';
+}
+
+export function changeText(change: FileChange, scope: DiffScope): string {
+  const isNew = change.before === null;
+  if (scope === 'all' || (scope === 'edits' && !isNew)) return diffOf(change);
+  return `${isNew ? 'Create' : 'Edit'}: ${change.path}`;
+}
+
 /** A unified diff, without secrets and without control characters for the terminal. Only keepalived's files have secrets, and backups. */
 export function diffOf({ path, before, after, backup }: FileChange): string {
   const texts = [before?.toString() ?? '', after.toString()] as const;

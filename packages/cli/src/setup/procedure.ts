@@ -11,7 +11,14 @@ import { jsonText } from '../output/table.ts';
 import { confirm } from '../questions.ts';
 import { stopConntrackd } from './conntrackd-service.ts';
 import { storeBands, writeDataDirectory } from './data-directory.ts';
-import { diffOf, type FileChange, FileWriter } from './file-changes.ts';
+import {
+  changeText,
+  type DiffScope,
+  diffOf,
+  diffScopeOf,
+  type FileChange,
+  FileWriter,
+} from './file-changes.ts';
 import type { Issuer } from './issuer.ts';
 import type { Machine, MachineOptions } from './machine.ts';
 import type { Plan } from './plan.ts';
@@ -65,7 +72,7 @@ const fixAndRepeat = 'Fix that, and run the same command again. It needs no new 
 export async function carryOut(
   setup: Setup,
   options: ProcedureOptions,
-  { terminal, json }: CommandContext,
+  { terminal, json, verbose }: CommandContext,
 ): Promise<void> {
   const { plan, machine } = setup;
   const isDryRun = options.dryRun === true;
@@ -74,8 +81,9 @@ export async function carryOut(
   const changes = [...plan.keepalivedChanges, ...(plan.configChange ? [plan.configChange] : [])];
   const hasChanges = changes.length + plan.grants.length > 0;
   const asks = !isDryRun && !options.yes && (hasChanges || plan.stopsConntrackd);
-  if (!json) await terminal.out(planText(setup, changes, services));
-  else if (asks) terminal.err(planText(setup, changes, services));
+  const preview = planText(setup, changes, services, diffScopeOf(options, verbose));
+  if (!json) await terminal.out(preview);
+  else if (asks) terminal.err(preview);
   if (asks) await confirm(terminal.err);
   const report = (line: string): void => terminal.err(`${line}\n`);
   const failure = isDryRun
@@ -102,7 +110,8 @@ export async function carryOut(
   } else if (isDryRun) await terminal.out('Dry run: nothing was changed.\n');
   else {
     const steps = next.map((step, i) => `  ${i + 1}. ${step}\n`).join('');
-    const checked = findings === null ? '' : `${findingsText(findings, terminal)}\n`;
+    const least = verbose ? 'ok' : 'warning';
+    const checked = findings === null ? '' : `${findingsText(findings, terminal, least)}\n`;
     const done = `Done.${steps === '' ? '' : ' Next:'}\n${steps}`;
     await terminal.out(checked + (failure === null ? done : ''));
   }
@@ -119,7 +128,12 @@ async function requireSeparateScripts({ plan, machine }: Setup, isDryRun: boolea
   if (plan.config.kernel.apply) throw conflictError(plan.scriptConflicts);
 }
 
-function planText(setup: Setup, changes: readonly FileChange[], services: Services | null): string {
+function planText(
+  setup: Setup,
+  changes: readonly FileChange[],
+  services: Services | null,
+  scope: DiffScope,
+): string {
   const { plan, machine, newNode } = setup;
   const actions = [
     ...(plan.stopsConntrackd ? ['stop conntrackd'] : []),
@@ -127,7 +141,7 @@ function planText(setup: Setup, changes: readonly FileChange[], services: Servic
     ...(editsKeepalived(plan.config) ? ['reload or start keepalived'] : []),
   ];
   const lines = [
-    ...changes.map(diffOf),
+    ...changes.map((it) => changeText(it, scope)),
     ...plan.grants.map((it) => grantText(it, machine)),
     ...(changes.length + plan.grants.length === 0 ? ['The files need no change.'] : []),
     ...changes.flatMap(({ backup }) => (backup === null ? [] : `Backup: ${backup}`)),

@@ -1,7 +1,7 @@
 import type { CommandContext } from '../context.ts';
 import { jsonText } from '../output/table.ts';
 import { confirm } from '../questions.ts';
-import { diffOf, type FileChange, FileWriter } from './file-changes.ts';
+import { changeText, diffOf, diffScopeOf, type FileChange, FileWriter } from './file-changes.ts';
 import type { ProcedureOptions } from './procedure.ts';
 import type { Services } from './services.ts';
 import { allOrNothing } from './undo.ts';
@@ -40,12 +40,14 @@ export async function runSteps(
   steps: readonly Step[],
   changes: readonly FileChange[],
   { yes, dryRun = false }: ProcedureOptions,
-  { terminal, json }: CommandContext,
+  { terminal, json, verbose }: CommandContext,
 ): Promise<void> {
   const own = steps.filter(({ run }) => run !== null);
   const next = steps.filter(({ run }) => run === null).map(({ text }) => text);
   const texts = own.map(({ text }) => text);
-  const plan = `${changes.map(diffOf).join('')}Steps:\n${listText(texts)}`;
+  const scope = diffScopeOf({ yes: yes === true, dryRun }, verbose);
+  const edits = changes.map((it) => changeText(it, scope));
+  const plan = [...edits, 'Steps:', listText(texts)].join('\n');
   if (!json) await terminal.out(plan);
   if (!dryRun && !yes) await confirm((text) => terminal.err((json ? plan : '') + text));
   for (const { run } of dryRun ? [] : own) await run!();

@@ -43,7 +43,7 @@ function statusLines(
   columns: number,
   terminal: Pick<Terminal, 'isInteractive'>,
 ): string[] {
-  const lines = statusText(status, terminal, true).trimEnd().split('\n');
+  const lines = statusText(status, terminal, 'live').trimEnd().split('\n');
   const tableAt = lines.findIndex((line) => line.startsWith('MEMBER '));
   return lines.flatMap((line, at) => (at < tableAt ? wrap(line, columns) : line));
 }

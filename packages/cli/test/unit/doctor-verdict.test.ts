@@ -42,7 +42,7 @@ function joining(member: string): Patient {
 }
 
 it('V5 planned work is one line, also for what doctor finds itself', async () => {
-  expect(findingsText(await troublesOf(joining('fw1')), { isInteractive: false })).toBe(
+  expect(findingsText(await troublesOf(joining('fw1')), { isInteractive: false }, 'ok')).toBe(
     'warning  cluster.planned: fw1 is joining. Sessions are not protected meanwhile. [change-in-progress]\n0 errors, 1 warning, 0 passed\n',
   );
 });

@@ -685,10 +685,20 @@ describe('doctor', () => {
   });
 
   it('shows the worst last, with what it means and how to mend it', async () => {
-    const text = findingsText(await examine(sysctl('events', 0)), { isInteractive: false });
+    const text = findingsText(await examine(sysctl('events', 0)), { isInteractive: false }, 'ok');
     expect(text).toMatch(/^ok {7}config\.file: \/config is valid\n/);
     expect(text).toContain(`error    kernel.events: nf_conntrack_events is 0 [kernel-events-off]
          meaning: flows emit no events, so`);
     expect(text).toMatch(/\n1 error, 0 warnings, \d+ skipped, \d+ passed\n$/);
+  });
+
+  it.each([
+    ['skipped', ['skipped', 'error']],
+    ['warning', ['error']],
+  ] as const)('lists the findings from %s on, and counts the others', async (least, listed) => {
+    const findings = await examine(sysctl('events', 0));
+    const text = findingsText(findings, { isInteractive: false }, least);
+    expect([...new Set(text.match(/^[a-z]+/gm))]).toEqual(listed);
+    expect(text).toMatch(/\n1 error, 0 warnings, \d+ skipped, [1-9]\d+ passed\n$/);
   });
 });

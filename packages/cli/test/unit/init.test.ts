@@ -281,6 +281,18 @@ it('--dry-run shows the diff without the VRRP password, and writes nothing', asy
   expect(tree(root)).toEqual(before);
 });
 
+it('--yes names the files, and prints their diffs only with --verbose', async () => {
+  const run = async (...more: string[]) => {
+    const root = directoryWith({ [MAIN]: instance(1) });
+    return (await init(root, ...more)).out.replaceAll(`${root}/`, '');
+  };
+  const brief = await run();
+  expect(brief.split('\n')).toEqual(expect.arrayContaining([`Edit: ${MAIN}`, `Create: ${CONFIG}`]));
+  expect(brief).not.toMatch(/^(@@|[+-])/m);
+  const verbose = await run('--verbose');
+  for (const file of [MAIN, CONFIG]) expect(verbose).toContain(`+++ ${file}\n@@`);
+});
+
 it('--root starts nothing, so an address that this machine lacks is only noted', async () => {
   const own = ['--id', 'fw1', '--address', '198.18.9.9', '--root', directoryWith()];
   const { code, out } = await runMain('/nowhere', ['init', '--name', 'edge', ...own, '--dry-run']);

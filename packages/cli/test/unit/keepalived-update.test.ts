@@ -174,7 +174,7 @@ describe('the command', () => {
     chownSync(join(root, 'var/lib/raftwall'), 65_534, 65_534);
     expect((await update(root, '--dry-run')).out).toContain(`${lan} gets the group of nobody`);
     expect(rights()).toEqual(['0 600', '0 660', '0 700']);
-    expect((await update(root)).out).toMatch(/^\+ +vrrp_notify_fifo \S+ nobody$/m);
+    expect((await update(root, '--verbose')).out).toMatch(/^\+ +vrrp_notify_fifo \S+ nobody$/m);
     expect(rights()).toEqual(['65534 640', '65534 640', '65534 750']);
     expect(JSON.parse((await update(root, '--json')).out)).toMatchObject({ changed: false });
   });

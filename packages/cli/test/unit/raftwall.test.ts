@@ -95,10 +95,7 @@ describe('status', () => {
     ] as const;
     const members = node.current.members.map((member, at) => ({ ...member, ...more[at] }));
     node.current = { ...node.current, members };
-    expect(await raftwall('status')).toEqual({
-      code: 0,
-      stderr: '',
-      stdout: `fw1 carries the traffic. fw2 can take over. It is not known yet whether sessions are protected.
+    const head = `fw1 carries the traffic. fw2 can take over. It is not known yet whether sessions are protected.
 
 error    fw3 is unreachable. [member-unreachable]
          cause:  ${node.current.health?.problems[0]?.cause}
@@ -108,7 +105,15 @@ MEMBER  ADDRESS         RAFT      ACTIVE   READY    VRRP     LAG  VERSION  CONNE
 fw1     10.77.0.1:7650  leader    yes      yes      MASTER   0    0.3.0    ok
 fw2     10.77.0.2:7650  follower  no       yes      BACKUP   1    0.2.0    ok
 fw3     10.77.0.3:7650  voter     unknown  unknown  unknown  -    -        connection refused; last contact 12 s ago
-
+`;
+    expect((await raftwall('status')).stdout).toBe(`${head}
+node   fw1 (leader, cluster edge, version 0.3.0)
+flows  2 of at most 1048576
+`);
+    expect(await raftwall('status', '--verbose')).toEqual({
+      code: 0,
+      stderr: '',
+      stdout: `${head}
 node     fw1 (leader, cluster edge, version 0.3.0)
 ready    yes
 quorum   yes

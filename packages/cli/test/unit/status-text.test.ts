@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import {
+  problem,
   sampleCoverage,
   sampleStatus,
   silentReport,
@@ -19,10 +20,30 @@ it('the status on a terminal is coloured, and says what is wrong', () => {
     active: null,
     vrrp: { mode: 'follow', state: 'MASTER', splitVip: true, trackFileValue: 0 },
   });
-  const text = statusText(status, { isInteractive: true });
+  const text = statusText(status, { isInteractive: true }, 'verbose');
   expect(text).toContain('ready    \u001b[31mno\u001b[0m: no leader named a commit index\n');
   expect(text).toContain('leader   \u001b[33mnone\u001b[0m (term 3)\n');
   expect(text).toContain('\u001b[31m, split brain: another MASTER is the active node\u001b[0m\n');
+});
+
+it('the summary has the reason of a node that is not ready, and no term or index', () => {
+  const status = sampleStatus({ ready: false, notReadyReason: 'it is drained' });
+  const text = statusText(status, { isInteractive: false });
+  expect(text).toMatch(/^ready +no: it is drained$/m);
+  expect(text).not.toMatch(/\b(term|epoch|index|commit)\b/);
+});
+
+it('the summary has only the advice that may need action', () => {
+  const { health, ...rest } = sampleStatus();
+  const advice = [
+    problem('two-voters', null, 'fw1 and fw2 are a pair without a witness.'),
+    problem('kernel-settings', 'fw1', 'nf_conntrack_tcp_loose is 1'),
+  ];
+  const status = { ...rest, health: { ...health, advice } };
+  const codesIn = (view: 'summary' | 'verbose') =>
+    statusText(status, { isInteractive: false }, view).match(/(?<=^advice .*\[)[\w-]+/gm);
+  expect(codesIn('summary')).toEqual(['kernel-settings']);
+  expect(codesIn('verbose')).toEqual(['two-voters', 'kernel-settings']);
 });
 
 it('the status shows what passes each firewall, in a routed cluster only', () => {
@@ -43,13 +64,13 @@ it('the status shows the signal to a routing daemon', () => {
 });
 
 it('the status without VRRP says what that means', () => {
-  const text = statusText(sampleStatus({ vrrp: null }), { isInteractive: false });
+  const text = statusText(sampleStatus({ vrrp: null }), { isInteractive: false }, 'verbose');
   expect(text).toContain('vrrp     none: the leader is the active node\n');
 });
 
 it('V10 the status of a witness says so, and nothing of VRRP, capture and kernel', () => {
   const status = sampleStatus({ witness: true, role: 'follower', ready: false });
-  const text = statusText(status, { isInteractive: false });
+  const text = statusText(status, { isInteractive: false }, 'verbose');
   expect(text).toContain('node    fw1 (witness, follower, cluster edge');
   expect(text).toContain('index   commit 120, applied 120\n');
   expect(text).not.toMatch(/^(vrrp|capture|kernel) /m);
@@ -107,33 +128,36 @@ it('the live view wraps the summary on a narrow terminal', () => {
   expect(summary.map((it) => it.trim()).join(' ')).toBe(view.status.health?.summary);
 });
 
-it.each([false, true])(
-  'the dead member of a pair is one problem, with its effect below it (brief: %s)',
-  (isBrief) => {
+it.each(['summary', 'live'] as const)(
+  'the dead member of a pair is one problem, with its effect below it (%s)',
+  (view) => {
     const members = sampleStatus()
       .members.slice(0, 2)
       .map((it) => ({ ...it, reachable: it.id === 'fw1' }));
     const text = statusText(
       sampleStatus({ members, quorum: false }),
       { isInteractive: false },
-      isBrief,
+      view,
     );
     expect(text.match(/^(error|warning| +effect:) .*/gm)).toEqual([
       'error    fw2 is unreachable. [member-unreachable]',
       expect.stringMatching(/^ +effect: No quorum.*\[no-quorum\]$/),
     ]);
-    expect(text.includes('members remove fw2 --force')).toBe(!isBrief);
+    expect(text.includes('members remove fw2 --force')).toBe(view === 'summary');
   },
 );
 
-it.each([false, true])('V5 planned work is one line, and nothing is red (brief: %s)', (isBrief) => {
-  const text = statusText(plannedStatus(), { isInteractive: false }, isBrief);
-  expect(text.match(/^(error|warning|planned| +effect:) .*/gm)).toEqual([
-    'warning  The file has changed. [config-changed]',
-    'planned  fw2 restarts. Sessions are not protected meanwhile. Deadline in 20 s.',
-  ]);
-  expect(statusText(plannedStatus(), { isInteractive: true }, isBrief)).not.toContain('\u001b[31m');
-});
+it.each(['summary', 'live'] as const)(
+  'V5 planned work is one line, and nothing is red (%s)',
+  (view) => {
+    const text = statusText(plannedStatus(), { isInteractive: false }, view);
+    expect(text.match(/^(error|warning|planned| +effect:) .*/gm)).toEqual([
+      'warning  The file has changed. [config-changed]',
+      'planned  fw2 restarts. Sessions are not protected meanwhile. Deadline in 20 s.',
+    ]);
+    expect(statusText(plannedStatus(), { isInteractive: true }, view)).not.toContain('\u001b[31m');
+  },
+);
 
 it.each([
   [[null], 'A0. Sessions are protected meanwhile. No deadline.'],

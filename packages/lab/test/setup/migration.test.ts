@@ -55,9 +55,9 @@ it(
       machine.write(KEEPALIVED, text);
     });
     const { master, backup, witness } = pair;
-    expect(await master.raftwall('init', '--name', 'edge', ...master.own)).toMatch(
-      /conntrackd is running.*^Done/ms,
-    );
+    const printed = await master.raftwall('init', '--name', 'edge', ...master.own);
+    expect(printed).toMatch(/conntrackd is running.*\d passed.*^Done/ms);
+    expect(printed).not.toMatch(/^(ok|skipped|@@) /m);
     await expect(
       master.raftwall('retire-conntrackd', '--root', master.root, '--yes'),
     ).rejects.toThrow(/conntrackd is still needed/);

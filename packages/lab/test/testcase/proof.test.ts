@@ -7,7 +7,7 @@ import { sharedCluster, withCluster } from '../support/with-cluster.ts';
 import { switchMtu } from '../verdict/breakages.ts';
 
 const statusOf = (cluster: Cluster, id: string) =>
-  cluster.firewall(id).raftwall.command(['status']);
+  cluster.firewall(id).raftwall.command(['status', '--verbose']);
 
 describe('an idle cluster', () => {
   const it = sharedCluster({ tls: true, capture: { filter: { protocols: ['tcp'] } } });

@@ -47,7 +47,9 @@ it.each(['', '--fast-failover'])(
       problems: [],
       sessionsSafe: true,
     });
-    expect(await site.on('fw2').run('raftwall status')).toMatch(/^advice +fw1 and fw2 are a pair/m);
+    const pairAdvice = /^advice +fw1 and fw2 are a pair/m;
+    expect(await site.on('fw2').run('raftwall status --verbose')).toMatch(pairAdvice);
+    expect(await site.on('fw2').run('raftwall status')).not.toMatch(pairAdvice);
     const traffic = await startTraffic(site);
     const otherOf = (name) => (name === 'fw1' ? 'fw2' : 'fw1');
 

@@ -71,7 +71,7 @@ it('trial, accept, a crash, abort and another crash lose no session, and leave t
   expect(await fw2().run('journalctl -u raftwall-boot')).not.toContain('are dropped');
   await health(fw2()).toMatchObject({ problems: [] });
   expect(await states()).toEqual(originals);
-  expect(await fw1().run('raftwall status')).not.toMatch(/failed|0 %/);
+  expect(await fw1().run('raftwall status --verbose')).not.toMatch(/failed|0 %/);
   await expect(fw1().run('raftwall drill')).rejects.toThrow(/trial accept/);
   expect(await fw1().run('raftwall verify')).toMatch(/^fw2 +not written in a trial +ok$/m);
   expect(await fw2().namespace.exec('conntrack', ['-L', '-s', plan.hostA])).toBe('');
