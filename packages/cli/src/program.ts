@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { activations, changeMembers, members, transfer, undrain } from './commands/cluster.ts';
+import type { DrainFlags } from './commands/drain.ts';
 import { drill } from './commands/drill.ts';
 import { expectations } from './commands/expectations.ts';
 import { explain } from './commands/explain.ts';
@@ -107,11 +108,15 @@ function addMoves(add: Add, choose: Choose): void {
   const forceHelp =
     'move the traffic even if the target has other rules, and leave it there if it fails';
   add('drain', 'move the traffic off this firewall, and report whether it can be rebooted now')
+    .option(
+      '--for <duration>',
+      'announce work, such as 30m: no alerts and no traffic until then, until this firewall is ready after a reboot, or until undrain',
+    )
     .option('--persistent', 'stay drained after a restart or a reboot')
     .option('--force', forceHelp)
-    .action(({ persistent, force }: { persistent?: true; force?: true }, command: Command) =>
+    .action((flags: DrainFlags, command: Command) =>
       choose(
-        fromDrain((it) => it.drain(persistent === true, force === true)),
+        fromDrain((it) => it.drain(flags)),
         command,
       ),
     );

@@ -5,6 +5,7 @@ import { SegmentLogStore, SystemClock, type TcpTransport } from 'raft-ts';
 import type { DaemonConfig } from './config/options.ts';
 import { ConfigDrift } from './health/config/config-drift.ts';
 import { JoinGate } from './health/members/join-gate.ts';
+import { bootOf } from './host/boot.ts';
 import { type Host, joinHost } from './host/host.ts';
 import { backupAddresses, segmentLogOptions } from './part-options.ts';
 import { ownAddresses, pkiOptions } from './pki/credentials.ts';
@@ -16,7 +17,7 @@ import type { Logger } from './runtime/logger.ts';
 import { openSeams, type Seams } from './seams.ts';
 import { RunningConfig } from './settings/running-config.ts';
 import { SharedState } from './settings/shared-state.ts';
-import { isKeptDrained } from './storage/drain-marker.ts';
+import { DrainMarker } from './storage/drain-marker.ts';
 import { updateLiveMarker } from './storage/live-marker.ts';
 import { hasStamp, openLocalDisk } from './storage/local-disk.ts';
 import { openMasterStore } from './storage/master-store.ts';
@@ -154,7 +155,8 @@ class WiredNode implements RunningNode {
     const shared = new SharedState({ member, host, running: this.#running, logger: wiring.logger });
     this.#shared = shared;
     wiring.stops.push(() => Promise.all([this.#running.stop(), shared.sets.stop()]));
-    await member.start(consensus, isKeptDrained(this.#config));
+    const drainStore = await DrainMarker.open(dataDir, await bootOf(host));
+    await member.start(consensus, drainStore.startsDrained && host !== null);
     checkpointer.start({
       position: () => stateMachine.position(),
       appliedBytes: () => stateMachine.appliedBytes,
@@ -162,7 +164,7 @@ class WiredNode implements RunningNode {
     });
     wiring.stops.push(() => checkpointer.stop());
     await shared.awaitRestore();
-    await operator.serve({ tcp, shared, running: this.#running, master });
+    await operator.serve({ tcp, shared, running: this.#running, master, drainStore });
     wiring.stops.push(async () => wiring.certificates.stop());
     await wiring.certificates.start();
     this.#leave = () => member.leave();

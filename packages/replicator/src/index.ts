@@ -27,6 +27,7 @@ export { ReplicatorCounters } from './metrics.ts';
 export { MoveBars } from './moves/move-bars.ts';
 export { Replicator, Witness, type WitnessOptions } from './node/replicator.ts';
 export { Admin, type AdminOptions } from './operator/admin.ts';
+export type { DrainStore, StoredMaintenance } from './operator/changes/drain-term.ts';
 export type { FlowProbe } from './operator/drill/drill.ts';
 export { explainLimits } from './operator/flows/explainer.ts';
 export type { Mover } from './operator/guard/judgement.ts';

@@ -34,6 +34,7 @@ import type {
   JoinToken,
   JoinTokenView,
 } from '../token-port.ts';
+import type { DrainOptions } from './drain-options.ts';
 import { BadAnswerError, RefusedError } from './errors.ts';
 import { linesOf } from './lines.ts';
 import { SilenceLimit } from './silence-limit.ts';
@@ -171,11 +172,9 @@ export class AdminClient {
   }
 
   /** Resolves when another node carries the traffic. */
-  async drain(
-    options: { readonly persistent?: boolean; readonly force?: boolean } = {},
-  ): Promise<void> {
-    const chosen = Object.entries(options).filter(([, isSet]) => isSet);
-    const query = chosen.map(([name]) => `${name}=true`).join('&');
+  async drain(options: DrainOptions = {}): Promise<void> {
+    const chosen = Object.entries(options).filter(([, value]) => value);
+    const query = chosen.map(([name, value]) => `${name}=${value}`).join('&');
     await this.#object({ method: 'POST', path: query ? `/v1/drain?${query}` : '/v1/drain' });
   }
 

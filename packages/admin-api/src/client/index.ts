@@ -41,6 +41,7 @@ export {
   type Readiness,
   type SnapshotDownload,
 } from './admin-client.ts';
+export { maintenanceSecondsMax } from './drain-options.ts';
 export { BadAnswerError, RefusedError, UnreachableError } from './errors.ts';
 export { FetchTransport } from './fetch-transport.ts';
 export { groupedAdvice } from './grouped-advice.ts';

@@ -1,5 +1,6 @@
 // What the command line and the dashboard share to show the verdict. It runs in browsers too.
 import type { FlowExplanation, Health } from '@raftwall/replicator';
+import { durationText } from './duration-text.ts';
 
 export { stateNames } from '@raftwall/netlink/constants';
 export { listText, oneLine, pluralText, sessionsText } from '@raftwall/replicator/wording';
@@ -18,9 +19,14 @@ export function plannedText(health: Health): string | null {
   const deadline =
     deadlinesMs.length === 0
       ? 'No deadline.'
-      : `Deadline in ${Math.ceil(Math.min(...deadlinesMs) / 1_000)} s.`;
+      : `Deadline in ${deadlineText(Math.min(...deadlinesMs))}.`;
   const changes = new Set(planned.map(({ message }) => message));
   return [...changes, protectionText(health), deadline].join(' ');
+}
+
+/** Only maintenance lasts so long that seconds are hard to read. */
+function deadlineText(ms: number): string {
+  return ms <= 300_000 ? `${Math.ceil(ms / 1_000)} s` : durationText(ms);
 }
 
 /** The verdict during planned work. */

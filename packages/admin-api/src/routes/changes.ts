@@ -1,5 +1,6 @@
 import { MoveTrafficSchema, StatusSchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
+import { maintenanceSecondsMax } from '../client/drain-options.ts';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
 
@@ -86,13 +87,23 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
           persistent: Type.Optional(
             Type.Boolean({ description: 'Stay drained after a restart or a reboot.' }),
           ),
+          forSeconds: Type.Optional(
+            Type.Integer({
+              minimum: 1,
+              maximum: maintenanceSecondsMax,
+              description:
+                'Announce maintenance, which raises no alerts. The drain ends after this time, or when the node is ready after a reboot. It overrides `persistent`.',
+            }),
+          ),
           force: ForceSchema,
         }),
         response: { 200: DrainedSchema },
       },
     },
     async ({ query }) => {
-      await node.drain(query.persistent, query.force);
+      const { persistent, forSeconds, force } = query;
+      if (forSeconds === undefined) await node.drain(persistent, force);
+      else await node.drainFor(1_000 * forSeconds, force);
       return { drained: true };
     },
   );

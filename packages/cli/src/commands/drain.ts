@@ -1,26 +1,51 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RefusedError } from '@raftwall/admin-api/client';
+import { maintenanceSecondsMax, RefusedError } from '@raftwall/admin-api/client';
 import { thisHost } from '@raftwall/daemon/host-checks';
 import type { Run } from '../context.ts';
-import { CommandError } from '../errors.ts';
+import { CommandError, UsageError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { jsonText } from '../output/table.ts';
 import { checkReboot } from '../reboot/reboot-check.ts';
 import { reportText } from '../reboot/report.ts';
+import { durationSeconds } from '../times.ts';
+
+export interface DrainFlags {
+  readonly persistent?: true;
+  readonly for?: string;
+  readonly force?: true;
+}
 
 /** `drain`: returns when another node carries the traffic. The report on a reboot does not change the exit status. */
-export function drain(persistent: boolean, force: boolean): Run {
+export function drain(flags: DrainFlags): Run {
+  const { persistent = false, force = false } = flags;
   return async ({ client, isOnThisMachine, terminal, json }) => {
-    await client.drain({ persistent, force }).catch(explainNoSuccessor);
+    await client
+      .drain({ persistent, forSeconds: maintenanceSeconds(flags), force })
+      .catch(explainNoSuccessor);
     const host = isOnThisMachine ? thisHost : null;
     const reboot = await checkReboot({ client, host, pause: sleep });
-    const end = persistent ? ', also after a reboot' : ' or a restart';
-    const text = `drained: this node takes no traffic until \`raftwall undrain\`${end}\n`;
+    const text = `drained: this node takes no traffic ${termText(flags)}\n`;
     await terminal.out(
       json ? jsonText({ drained: true, reboot }) : text + reportText(reboot, terminal),
     );
     return EXIT.done;
   };
+}
+
+function maintenanceSeconds({ for: text, persistent }: DrainFlags): number | undefined {
+  if (text === undefined) return undefined;
+  if (persistent) throw new UsageError('give --for or --persistent, not both');
+  const seconds = durationSeconds(text.trim()) ?? 0;
+  if (seconds >= 1 && seconds <= maintenanceSecondsMax) return Math.round(seconds);
+  throw new UsageError(
+    `--for must be a duration from 1s to 7d, such as 30m or 2h, not ${JSON.stringify(text)}`,
+  );
+}
+
+function termText({ for: duration, persistent }: DrainFlags): string {
+  if (duration !== undefined)
+    return `and raises no alerts for ${duration.trim()}, or until it is ready after a reboot`;
+  return `until \`raftwall undrain\`${persistent ? ', also after a reboot' : ' or a restart'}`;
 }
 
 function explainNoSuccessor(cause: unknown): never {

@@ -319,6 +319,18 @@ not equal; tables compared with that of fw1, flow by flow in 2 of the 256 key ra
     ]);
   });
 
+  it('drain --for passes its duration on, and refuses a bad one', async () => {
+    node.current = drainedStatus();
+    for (const bad of [['30'], ['0s'], ['8d'], ['1h', '--persistent']])
+      expect(await raftwall('drain', '--for', ...bad)).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining('--for'),
+      });
+    expect(node.maintenanceMs).toBeNull();
+    expect((await raftwall('drain', '--for', '1h30m')).stdout).toContain('no alerts for 1h30m');
+    expect(node.maintenanceMs).toBe(5_400_000);
+  });
+
   it('a refused drain warns against a reboot', async () => {
     node.refuseWith('not-ready', 'no standby');
     expect(await raftwall('drain')).toMatchObject({

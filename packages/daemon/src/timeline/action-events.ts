@@ -1,3 +1,4 @@
+import { durationText } from '@raftwall/admin-api/client';
 import type { Action } from '@raftwall/replicator';
 import { pluralText } from '@raftwall/replicator/wording';
 import type { NewEvent } from './stored-event.ts';
@@ -12,6 +13,14 @@ export function actionEvent(action: Action, node: string): NewEvent {
       return { kind: 'drain', atMs, message: `An operator drained ${node}.` };
     case 'undrain':
       return { kind: 'drain', atMs, message: `An operator returned ${node} to service.` };
+    case 'maintenance': {
+      const message = `An operator drained ${node} for up to ${durationText(action.durationMs)} of maintenance.`;
+      return { kind: 'drain', atMs, message };
+    }
+    case 'maintenance-ended': {
+      const reason = action.isBack ? 'it is back after a reboot' : 'the deadline has passed';
+      return { kind: 'drain', atMs, message: `The maintenance of ${node} has ended: ${reason}.` };
+    }
     case 'move':
       return moveEvent(action);
     case 'failback-waits': {

@@ -2,6 +2,7 @@ import { AdminApi, ChartHistory, LoopShare } from '@raftwall/admin-api';
 import { dashboardFiles } from '@raftwall/dashboard';
 import {
   Admin,
+  type DrainStore,
   type FlowProbe,
   HealthWatch,
   type MasterStore,
@@ -30,7 +31,6 @@ import { pkiOptions } from '../pki/credentials.ts';
 import { Enrollment } from '../pki/enrollment.ts';
 import type { RunningConfig } from '../settings/running-config.ts';
 import type { SharedState } from '../settings/shared-state.ts';
-import { keepDrained } from '../storage/drain-marker.ts';
 import { ClusterTimeline } from '../timeline/cluster-timeline.ts';
 import { unsavedFiles } from './unsaved-files.ts';
 import type { Member, Wiring } from './wiring.ts';
@@ -40,6 +40,7 @@ interface ClusterParts {
   readonly shared: SharedState;
   readonly running: RunningConfig;
   readonly master: MasterStore;
+  readonly drainStore: DrainStore;
 }
 
 /** What serves the operator: the health checks, the API and enrollment. The parts are null until `serve` has built them. */
@@ -158,7 +159,7 @@ export class OperatorParts {
     });
   }
 
-  #makeAdmin({ tcp, shared, running, master }: ClusterParts, share: LoopShare): Admin {
+  #makeAdmin({ tcp, shared, running, master, drainStore }: ClusterParts, share: LoopShare): Admin {
     const { certificates, config, joinGate, logger, moveBars, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
     const probe: FlowProbe = {
@@ -194,7 +195,7 @@ export class OperatorParts {
       verifySets: (members) => shared.sets.verify(members),
       watchTraffic: judge && ((move) => judge.watch(move)),
       moveBars,
-      keepDrained: (isDrained) => keepDrained(config(), isDrained),
+      drainStore,
       contactOf: (peer) => tcp.contactOf(peer),
       linksOf: (peer) => tcp.linksOf(peer),
       ruleRepairs: () => this.#host?.queueKeeper.repairs ?? 0,
@@ -217,6 +218,7 @@ export class OperatorParts {
           void joinGate.check(watch.status, comparison, admin.board.reportOf(node.id)?.problems);
         if (watch.status) this.#trial?.poll(watch.status);
         this.enrollment?.poll();
+        if (watch.status) admin.drainTerm.check(watch.status);
         admin.checkMoves();
       },
       sendNote: () => tcp.sendNote(),

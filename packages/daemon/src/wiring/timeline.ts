@@ -1,13 +1,12 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { kernelIncarnation } from '@raftwall/netlink';
 import type { Admin, NodeStatus, Replicator, Stamp, Witness } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { changedKeys } from '../config/reload-plan.ts';
 import { eventsName } from '../config/state-names.ts';
 import { writtenConfig } from '../config/written-config.ts';
 import { digestOf } from '../health/compare/listing.ts';
+import { bootOf } from '../host/boot.ts';
 import type { Host } from '../host/host.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
@@ -53,7 +52,7 @@ export class TimelineParts {
   ): Promise<void> {
     this.store.load();
     const aliveAtMs = (stamp?.saved ?? stamp?.synced)?.wallMs ?? 0;
-    const boot = host === null ? await bootId() : kernelIncarnation();
+    const boot = await bootOf(host);
     this.#problems.abandon(aliveAtMs);
     await this.runs.start({ boot, version: VERSION, config: this.#configDigest }, aliveAtMs);
     this.#memberEvents = new MemberEvents(this.store, member);
@@ -87,9 +86,4 @@ export class TimelineParts {
     const closed = this.store.close().then(() => this.runs.end());
     await Promise.race([closed, sleep(closeMsMax, null, { ref: false })]);
   }
-}
-
-/** A witness opens no netlink socket. */
-async function bootId(): Promise<string> {
-  return (await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => '')).trim();
 }

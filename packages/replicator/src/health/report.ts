@@ -23,6 +23,8 @@ export interface Report {
   /** The same as a fact. */
   readonly notReady?: FactDetails | undefined;
   readonly plans?: readonly PlanKind[];
+  /** Until the deadline of the work that an operator has announced on it. */
+  readonly maintenanceSeconds?: number;
   /** Its kernel has not finished a check that another firewall has asked for. */
   readonly isKernelLate?: boolean;
   /** A standby has fallen silent so recently that its keepalived may still rank it as ready. */
@@ -124,6 +126,7 @@ export function decodeReport(
       notReadyReason,
       notReady,
       plans,
+      maintenanceSeconds,
       isKernelLate,
       hasStaleRival,
       movesByQuorum,
@@ -152,6 +155,7 @@ export function decodeReport(
       ...(plans
         ? { plans: (plans as PlanKind[]).filter((it) => Object.hasOwn(planKinds, it)) }
         : {}),
+      ...(maintenanceSeconds ? { maintenanceSeconds: count(maintenanceSeconds) } : {}),
       ...(isKernelLate === true ? { isKernelLate } : {}),
       ...(hasStaleRival === true ? { hasStaleRival } : {}),
       ...(movesByQuorum === true ? { movesByQuorum } : {}),

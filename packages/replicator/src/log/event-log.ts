@@ -25,6 +25,8 @@ interface Deleted {
 /** What an operator or another program has done on this node, and what became of a move. The daemon stores it in the timeline. */
 export type Action = { readonly atMs: number } & (
   | { readonly kind: 'drain' | 'undrain' }
+  | { readonly kind: 'maintenance'; readonly durationMs: number }
+  | { readonly kind: 'maintenance-ended'; readonly isBack: boolean }
   | {
       readonly kind: 'move';
       readonly move: 'transfer' | 'drain' | 'failback' | 'drill' | 'hand-over' | 'failover';

@@ -29,6 +29,7 @@ import type { Explanation } from '../views/coverage.ts';
 import { viewExpectation } from '../views/expectation-view.ts';
 import type { Failover } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
+import { type DrainStore, DrainTerm } from './changes/drain-term.ts';
 import { MemberChanges } from './changes/member-changes.ts';
 import { RemovalDrain } from './changes/removal-drain.ts';
 import { Switchover, type SwitchoverOptions } from './changes/switchover.ts';
@@ -54,8 +55,7 @@ export type AdminOptions = SwitchoverOptions;
 export interface AdminSources extends HealthSources, Pick<MoveGuardDependencies, 'watchTraffic'> {
   /** Those that the role machine reads. Without them or the comparison, only a drill is judged. */
   readonly moveBars?: MoveBars;
-  /** Stores whether the node is to start drained. */
-  keepDrained?(isDrained: boolean): Promise<void>;
+  readonly drainStore?: DrainStore;
   verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
 }
 
@@ -67,6 +67,7 @@ const reportMs = 600;
 /** What people may ask of a running node and have it do. */
 export class Admin implements AdminPort {
   readonly board: StatusBoard;
+  readonly drainTerm: DrainTerm;
   readonly #options: AdminOptions;
   readonly #node: AdministeredNode;
   readonly #listing: FlowListing;
@@ -110,6 +111,11 @@ export class Admin implements AdminPort {
       sources: bars && comparison && { bars, comparison },
     });
     this.#moves = moves;
+    this.drainTerm = new DrainTerm(node, {
+      board: this.board,
+      store: sources?.drainStore,
+      undrain: () => moves.undrain(),
+    });
     this.#drill = new Drill(node, { ...shared, probe, guard, moves });
     if (bars) {
       const handOvers = new HandOvers(node, { ...shared, bars, guard });
@@ -211,12 +217,19 @@ export class Admin implements AdminPort {
     const wasDrained = this.#node.parts.departure.isDrained;
     await this.#moves.drain(isForced);
     if (!wasDrained) this.#node.events.noteAction({ kind: 'drain', atMs });
-    if (isPersistent) await this.#sources?.keepDrained?.(true);
+    if (isPersistent) await this.drainTerm.keepUntilUndrain();
+  }
+
+  async drainFor(durationMs: number, isForced = false): Promise<void> {
+    const atMs = Date.now();
+    if (!this.status().witness) await this.#moves.drain(isForced);
+    this.#node.events.noteAction({ kind: 'maintenance', atMs, durationMs });
+    await this.drainTerm.keepFor(durationMs);
   }
 
   async undrain(): Promise<void> {
-    await this.#sources?.keepDrained?.(false);
-    const wasDrained = this.#node.parts.departure.isDrained;
+    const wasDrained = this.#node.parts.departure.isDrained || this.drainTerm.isMaintenance;
+    await this.drainTerm.clear();
     this.#moves.undrain();
     if (wasDrained) this.#node.events.noteAction({ kind: 'undrain', atMs: Date.now() });
   }

@@ -159,6 +159,8 @@ export interface AdminPort {
   drill(request: DrillRequest): Promise<DrillReport>;
   /** Hands everything over and carries nothing until `undrain`, also not by accident. Rejects with an `RefusalError`. */
   drain(isPersistent?: boolean, isForced?: boolean): Promise<void>;
+  /** Drains, and announces work. Both end at the deadline, or when the node is ready after a reboot. A witness only announces it. */
+  drainFor(durationMs: number, isForced?: boolean): Promise<void>;
   undrain(): Promise<void>;
   /**
    * Changes who is a member. Only the leader does it: in VRRP's mode `follow` a firewall takes leadership for it, elsewhere the refusal

@@ -44,7 +44,7 @@ const HealthProblemSchema = Type.Object({
 
 const PlannedChangeSchema = Type.Object({
   kind: Type.String({
-    description: 'start, stop, reload, join, leave, transfer, drain or trial-step.',
+    description: 'start, stop, reload, join, leave, transfer, drain, maintenance or trial-step.',
   }),
   member: Nullable(Type.String()),
   message: Type.String(),
@@ -75,7 +75,8 @@ export const HealthSchema = Type.Object(
     problems: Type.Array(HealthProblemSchema, { description: 'Errors first.' }),
     planned: Type.Optional(
       Type.Array(PlannedChangeSchema, {
-        description: 'Planned work that explains problems. Absent if there is none.',
+        description:
+          'Maintenance, and other planned work that explains problems. Absent if there is none.',
       }),
     ),
     advice: Type.Optional(

@@ -18,6 +18,7 @@ export type PlanKind =
   | 'leave'
   | 'transfer'
   | 'drain'
+  | 'maintenance'
   | 'trial-step';
 
 /** Planned work that is in progress. Its `kind` is a `PlanKind`, and later releases may add some. */

@@ -3,6 +3,7 @@ import { Admin } from '../../src/operator/admin.ts';
 import { HealthWatch } from '../../src/operator/status/health-watch.ts';
 import type { VrrpMode } from '../../src/options.ts';
 import type { Problem } from '../../src/views/health.ts';
+import type { NodeStatus } from '../../src/views/status.ts';
 import { FakeCluster, type FakeNode } from './fake-cluster.ts';
 
 /** A node with the health check that the daemon gives it. */
@@ -34,7 +35,15 @@ export class WatchedNode {
       if (note === undefined || !node.connected) return;
       for (const other of all()) if (other !== this) other.admin.board.onNote(node.id, note);
     };
-    this.watch = new HealthWatch({ node: member, board, logger, poll: sendNote, sendNote });
+    const onStatus = (status: NodeStatus): void => this.admin.drainTerm.check(status);
+    this.watch = new HealthWatch({
+      node: member,
+      board,
+      logger,
+      poll: sendNote,
+      sendNote,
+      onStatus,
+    });
     this.watch.start();
   }
 

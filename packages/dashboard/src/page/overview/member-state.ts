@@ -16,6 +16,8 @@ export function memberState(
 ): MemberState {
   const { carriers, standbys, planned = [] } = health;
   const plans = planned.filter(({ member }) => member === id).map(({ kind }) => kind);
+  if (plans.includes('maintenance') && !carriers.includes(id))
+    return { tone: 'warning', text: 'under maintenance' };
   if (!reachable) return { tone: plans.includes('stop') ? 'warning' : 'bad', text: 'unreachable' };
   if (witness) return usableState('reachable', problemsOf(id, health));
   if (carriers.includes(id)) {

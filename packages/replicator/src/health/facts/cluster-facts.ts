@@ -24,6 +24,8 @@ export interface Evidence {
   readonly differences?: readonly Problem[] | undefined;
   /** From the last reports of the members that have gone since the last check. */
   readonly lastPlans?: readonly Plan[];
+  /** The work that members have announced, also those that are down for it. */
+  readonly maintenance?: readonly Plan[];
   /** The log has a planned move of the traffic that is not complete. */
   readonly isMoving?: boolean;
 }
@@ -33,6 +35,8 @@ export interface Plan {
   readonly kind: PlanKind;
   /** null for the cluster. */
   readonly member: string | null;
+  /** Monotonic. Only where the operator has set it. */
+  readonly deadlineMs?: number;
 }
 
 /** All that the judge gets. Nothing in it is delayed. */
@@ -76,7 +80,14 @@ export function factsOf(status: BareStatus, evidence: Evidence): Facts {
     .filter((it) => !rowOf(it).isAdvice)
     .map((it) => (remedy !== null && it.reason === 'trial' ? { ...it, remedy } : it));
   const advice = found.filter((it) => rowOf(it).isAdvice);
-  return { status, traffic, problems, advice, plans: plansOf(status, evidence) };
+  const plans = [...maintenanceOf(traffic, evidence), ...plansOf(status, evidence)];
+  return { status, traffic, problems, advice, plans };
+}
+
+/** A drained firewall still takes over if no other one is left. Its faults matter again then. */
+function maintenanceOf({ shown }: Traffic, { maintenance = [] }: Evidence): Plan[] {
+  const masters = shown.flatMap(({ carriers }) => carriers);
+  return maintenance.filter(({ member }) => !masters.some((id) => id === member));
 }
 
 function plansOf(status: BareStatus, { reports, lastPlans = [], isMoving }: Evidence): Plan[] {

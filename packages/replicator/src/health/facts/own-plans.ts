@@ -3,6 +3,11 @@ import type { NodeStatus } from '../../views/status.ts';
 import { briefMs } from '../registry/plan-kinds.ts';
 import { firstProofMs } from './proof-board.ts';
 
+/** A witness, or a firewall in a trial, is never ready. */
+export function isUp({ ready, witness, trial, quorum }: NodeStatus): boolean {
+  return witness || trial ? quorum : ready;
+}
+
 /** The planned changes in the life of this daemon: its start, its reloads, its stop, and its way into and out of the cluster. */
 export class OwnPlans {
   readonly #startedAtMs: number;
@@ -24,13 +29,10 @@ export class OwnPlans {
     this.#reloadedAtMs = nowMs;
   }
 
-  observe(
-    { node, members, health, ready, witness, trial, quorum }: NodeStatus,
-    nowMs: number,
-  ): void {
-    const isUp = witness || trial ? quorum : ready;
+  observe(status: NodeStatus, nowMs: number): void {
+    const { node, members, health, quorum } = status;
     const isWell = health.protection !== 'unprotected' && health.planned === undefined;
-    this.#hasStarted ||= isUp && (isWell || nowMs - this.#startedAtMs >= firstProofMs);
+    this.#hasStarted ||= isUp(status) && (isWell || nowMs - this.#startedAtMs >= firstProofMs);
     this.#wasMember ||= quorum && members.some(({ id }) => id === node);
   }
 

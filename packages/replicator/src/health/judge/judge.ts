@@ -36,9 +36,10 @@ export function judge(memory: HealthMemory, facts: Facts, nowMs: number): Judgem
   const kept = unresolved.filter((it) => nowMs - it.seenMs < (rowOf(it.problem).keepMs ?? 0));
   const tracks = [...kept, ...present];
   const inProgress = present.filter(({ plan }) => plan !== null);
-  const shownPlans = inProgress
-    .flatMap(({ plan }) => plan ?? [])
-    .filter((plan, at, all) => all.findIndex((it) => isSamePlan(it, plan)) === at);
+  const announced = plans.filter((it) => it.isReported && it.deadlineMs !== undefined);
+  const shownPlans = [...announced, ...inProgress.flatMap(({ plan }) => plan ?? [])].filter(
+    (plan, at, all) => all.findIndex((it) => isSamePlan(it, plan)) === at,
+  );
   const isShown = (plan: TimedPlan): boolean => shownPlans.some((it) => isSamePlan(it, plan));
   const health = healthFrom(
     { ...facts, problems: problemsOf(tracks) },

@@ -1,9 +1,11 @@
 import type { PlannedChange, Problem } from '../../views/health.ts';
 import type { BareStatus } from '../../views/status.ts';
 import type { Plan } from '../facts/cluster-facts.ts';
+import { isLost } from '../facts/quorum.ts';
 import { briefMs, type Expected, planKinds } from '../registry/plan-kinds.ts';
 import { isAmong } from '../registry/problems.ts';
 import { trialRemedy } from '../trial.ts';
+import { names } from './consequences.ts';
 
 export interface TimedPlan extends Plan {
   readonly sinceMs: number;
@@ -16,7 +18,7 @@ export function isSamePlan(left: Plan, right: Plan | null): boolean {
   return left.kind === right?.kind && left.member === right.member;
 }
 
-/** Only the operator ends it. */
+/** The operator decides how long it lasts. */
 export function isOpenEnded({ kind }: Plan): boolean {
   return planKinds[kind].limitMs === Number.POSITIVE_INFINITY;
 }
@@ -34,7 +36,7 @@ export function advancePlans(
       sinceMs,
       isReported: true,
       reportedAtMs: nowMs,
-      endMs: sinceMs + planKinds[plan.kind].limitMs,
+      endMs: plan.deadlineMs ?? sinceMs + planKinds[plan.kind].limitMs,
     };
   });
   const isReplaced = ({ kind, member }: Plan): boolean =>
@@ -70,12 +72,19 @@ export function explains(
   );
 }
 
-function isInScope({ of }: Expected, plan: Plan, { member }: Problem, status: BareStatus): boolean {
+function isInScope({ of }: Expected, plan: Plan, problem: Problem, status: BareStatus): boolean {
+  const { member } = problem;
   switch (of) {
     case 'any':
       return true;
     case 'same-member':
       return member === plan.member;
+    case 'named-member':
+      return names(problem, plan.member);
+    case 'only-lost-member': {
+      const lost = status.members.filter(isLost);
+      return lost.length === 1 && lost[0]!.id === plan.member;
+    }
     case 'own-view':
       return plan.member === status.node;
     case 'unseen-member':

@@ -6,8 +6,17 @@ export interface Expected {
   readonly codes: readonly string[];
   /** Default: all. */
   readonly reasons?: readonly string[];
-  /** `own-view`: of any member, if the plan is this node's. `unseen-member`: the same, until that member has answered. */
-  readonly of: 'any' | 'same-member' | 'own-view' | 'unseen-member';
+  /**
+   * `only-lost-member`: of any member, while the plan's member is lost and no other is. `own-view`: of any member, if the plan is this
+   * node's. `unseen-member`: the same, until that member has answered.
+   */
+  readonly of:
+    | 'any'
+    | 'same-member'
+    | 'named-member'
+    | 'only-lost-member'
+    | 'own-view'
+    | 'unseen-member';
   /** A fault looks the same, so it is expected only for `briefMs`. */
   readonly isBrief?: true;
   /** The same, but counted from the plan's last report. */
@@ -16,7 +25,7 @@ export interface Expected {
 
 interface PlanRow {
   readonly describe: (member: string | null) => string;
-  /** The deadline, from its first report. */
+  /** The deadline, from its first report, unless the operator has set one. */
   readonly limitMs: number;
   /** How long its problems may outlast its last report. */
   readonly settleMs: number;
@@ -59,8 +68,29 @@ const changeOfRoles: readonly Expected[] = [
   },
 ];
 
+const whileDrained: readonly Expected[] = [
+  {
+    codes: unready,
+    reasons: ['drained', 'catching-up', 'path-pending', 'no-quorum', 'unconfirmed'],
+    of: 'same-member',
+  },
+  { codes: ['no-standby'], of: 'any' },
+];
+
 /** A problem is listed under the first plan that expects it. */
 export const planKinds: Readonly<Record<PlanKind, PlanRow>> = {
+  maintenance: {
+    describe: (member) =>
+      `${member} is under maintenance until it is ready after a reboot, or until \`raftwall undrain\` there.`,
+    limitMs: Number.POSITIVE_INFINITY,
+    settleMs: briefMs,
+    expects: [
+      ...whileDrained,
+      { codes: [...lostMember, ...keepalivedNotUp], of: 'same-member' },
+      { codes: lostLinks, of: 'named-member' },
+      { codes: ['no-quorum'], of: 'only-lost-member' },
+    ],
+  },
   'trial-step': {
     describe: () => 'The trial is ending, one firewall at a time.',
     limitMs: 300_000,
@@ -110,14 +140,7 @@ export const planKinds: Readonly<Record<PlanKind, PlanRow>> = {
     describe: (member) => `${member} is drained. Run \`raftwall undrain\` there to end that.`,
     limitMs: Number.POSITIVE_INFINITY,
     settleMs: 5_000,
-    expects: [
-      {
-        codes: unready,
-        reasons: ['drained', 'catching-up', 'path-pending', 'no-quorum', 'unconfirmed'],
-        of: 'same-member',
-      },
-      { codes: ['no-standby'], of: 'any' },
-    ],
+    expects: whileDrained,
   },
   start: {
     describe: (member) => `raftwalld is starting on ${member}.`,

@@ -7,6 +7,7 @@ import {
 } from '../../health/facts/connection-problem.ts';
 import { HarmWatch } from '../../health/facts/harm-watch.ts';
 import { linkProblems } from '../../health/facts/link-problems.ts';
+import { MaintenanceWindows } from '../../health/facts/maintenance-windows.ts';
 import { type MasterTimes, masterTimes, withoutReplaced } from '../../health/facts/master-order.ts';
 import { OwnPlans } from '../../health/facts/own-plans.ts';
 import { firstProofMs, type ReportedProofs, withProofs } from '../../health/facts/proof-board.ts';
@@ -71,6 +72,7 @@ interface Reading {
 /** Builds the status from the node's parts and the reports of the other members. */
 export class StatusBoard {
   readonly plans: OwnPlans;
+  readonly maintenance: MaintenanceWindows = new MaintenanceWindows();
   readonly #mode: VrrpMode | null;
   readonly #node: AdministeredNode;
   readonly #sources: HealthSources;
@@ -151,6 +153,7 @@ export class StatusBoard {
     if (decoded === null) return;
     const { commitIndex } = this.#node.parts.consensus.status();
     const atMs = this.#node.dependencies.clock.nowMs();
+    this.maintenance.set(member, 1_000 * (decoded.report.maintenanceSeconds ?? 0), atMs);
     this.#received.set(member, {
       report: decoded.report,
       proofs: decoded.proofs,
@@ -247,6 +250,7 @@ export class StatusBoard {
         .flatMap(({ id }) =>
           (this.reportOf(id)?.plans ?? []).map((kind) => ({ kind, member: id })),
         ),
+      maintenance: this.maintenance.plans(members, nowMs),
       isMoving: status.groups.some(({ name, epoch }) => parts.promotionTimes.isMoving(name, epoch)),
     };
     return { status, evidence, own, masters };
@@ -291,6 +295,7 @@ export class StatusBoard {
       const text = `The table of ${node} differs from that of ${kernel.tableDifference.node}.`;
       problems.push(problem('tables-differ', node, text));
     }
+    const maintenanceSeconds = Math.ceil(this.maintenance.remainingMs(node, nowMs) / 1_000);
     return {
       version,
       profile: this.#sources.comparison?.digest,
@@ -303,6 +308,7 @@ export class StatusBoard {
         members.some(({ id }) => id === node),
         nowMs,
       ),
+      ...(maintenanceSeconds > 0 && { maintenanceSeconds }),
       ...(this.#node.parts.firewall?.proof.answers.isKernelLate && { isKernelLate: true }),
       vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
       fenced: states.filter(({ splitVip }) => splitVip).map(({ name }) => name),
