@@ -17,7 +17,7 @@ const BASE = `(mls true) (sensitivity s0) (sensitivityorder (s0))
 (classcommon file file) (classcommon fifo_file file) (classcommon dir file)
 (class capability (chown dac_override dac_read_search)) (classorder (file fifo_file dir capability))
 (typeattribute file_type) (typeattribute non_security_file_type) (typeattribute non_auth_file_type)
-(type init_t) (type systemd_tmpfiles_t) (type keepalived_t) (type var_lib_t) (roletype object_r init_t)
+(type init_t) (type systemd_tmpfiles_t) (type keepalived_t) (type var_lib_t) (type etc_t) (roletype object_r init_t)
 (sid kernel) (sidorder (kernel)) (sidcontext kernel (system_u object_r init_t ((s0) (s0))))`;
 
 /** @returns the compiler's errors; empty if it succeeds */
@@ -44,6 +44,7 @@ it.each([
   ['keepalived_t raftwall_keepalived_t (fifo_file (write))', true],
   ['keepalived_t raftwall_keepalived_t (file (read))', true],
   ['keepalived_t raftwall_keepalived_t (dir (watch))', true],
+  ['keepalived_t etc_t (dir (watch))', true],
   ['keepalived_t self (capability (dac_override))', true],
   ['systemd_tmpfiles_t raftwall_keepalived_t (fifo_file (create))', true],
   ['keepalived_t var_lib_t (file (read))', false],

@@ -8,7 +8,7 @@ import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
 import { moveAside } from '../setup/data-directory.ts';
 import type { FileChange } from '../setup/file-changes.ts';
-import { removalChanges } from '../setup/keepalived-removal.ts';
+import { ownFilesStep, removalChanges } from '../setup/keepalived-removal.ts';
 import { hasVip, inspectMachine, type Machine } from '../setup/machine.ts';
 import { readConfig } from '../setup/member-config.ts';
 import type { CommonOptions } from '../setup/procedure.ts';
@@ -121,6 +121,7 @@ function machineSteps({ config, machine, services, changes, keepsVrrp }: Departu
   return [
     ...editStep(changes),
     ...(usesKeepalived(config) ? [vrrp] : []),
+    ...ownFilesStep(machine, services),
     serviceStep(services, 'Stop and disable raftwalld', 'raftwalld', 'stop', 'disable'),
     services
       ? {

@@ -6,6 +6,7 @@ import {
   backupOf,
   delayMarks,
   disabledMark,
+  isOwnFile,
   redactedLines,
   withoutMarks,
 } from '@raftwall/keepalived/conf';
@@ -34,15 +35,16 @@ export function keepalivedChanges(
 ): readonly FileChange[] {
   const backups: string[] = [];
   return [...contents].map(([path, after]) => {
-    if (!existsSync(path))
-      return { path, before: null, after, rights: { mode: 0o644 }, backup: null };
+    const before = existsSync(path) ? readFileSync(path) : null;
+    if (before === null || isOwnFile(path))
+      return { path, before, after, rights: { mode: 0o644 }, backup: null };
     const name = backupOf(path, mainFile, suffix);
     let backup = name;
     for (let n = 2; existsSync(backup) || backups.includes(backup); n += 1) backup = `${name}.${n}`;
     backups.push(backup);
     const { mode, uid, gid } = statSync(path);
     const rights = { mode: mode & 0o7777, owner: { uid, gid } };
-    return { path, before: readFileSync(path), after, rights, backup };
+    return { path, before, after, rights, backup };
   });
 }
 
@@ -64,7 +66,7 @@ export function changeText(change: FileChange, scope: DiffScope): string {
   return `${isNew ? 'Create' : 'Edit'}: ${change.path}`;
 }
 
-/** A unified diff, without secrets and without control characters for the terminal. Only keepalived's files have secrets, and backups. */
+/** A unified diff, without secrets and without control characters for the terminal. Only the site's keepalived files have secrets, and backups. */
 export function diffOf({ path, before, after, backup }: FileChange): string {
   const texts = [before?.toString() ?? '', after.toString()] as const;
   const old = before === null ? '/dev/null' : path;
@@ -82,9 +84,9 @@ export function diffOf({ path, before, after, backup }: FileChange): string {
   return formatPatch(patch, FILE_HEADERS_ONLY).replace(/(?![\n\t])\p{Cc}/gu, '');
 }
 
-/** The comment and the script that raftwall writes. */
+/** The includes of raftwall's files, and the comment and the script that earlier releases wrote. */
 const ownLine =
-  /^\s*(?:# Added by raftwall: .*|script "\S+ -c '(?:true <\S+ )?find \S+(?: !| -newermt \S+)+ \| grep -q \.'")\s*$/;
+  /^\s*(?:include \S*raftwall\/[\w.%-]+|# Added by raftwall: .*|script "\S+ -c '(?:true <\S+ )?find \S+(?: !| -newermt \S+)+ \| grep -q \.'")\s*$/;
 
 function shownLines(text: string): readonly string[] {
   const redacted = redactedLines(withoutMarks(text));

@@ -4,36 +4,43 @@ import { keepalivedWord, type PriorityBand } from '@raftwall/daemon/setup';
 import {
   all,
   descendants,
+  isOwnFile,
+  type KeepalivedConf,
   KeepalivedConfError,
   type KeepalivedSource,
+  OFFSET_NAME,
+  offsetFileOf,
   readKeepalivedSource,
   type Statement,
 } from '@raftwall/keepalived/conf';
+import { IncludedFiles } from './included-files.ts';
+import { inlineStatements, siteLines } from './inline-lines.ts';
 import type { Machine } from './machine.ts';
 import type { Placer } from './placement.ts';
 import { hasWeights } from './priorities.ts';
 import { block, type SourceEditor } from './source-editor.ts';
 import { UnitEdits } from './unit-edits.ts';
+import { UnitLines } from './unit-lines.ts';
 import { UnitReading } from './unit-reading.ts';
 
-export const addedHeading = '# Added by raftwall: a firewall that is ready gets a higher priority.';
 const fifoKeywords = ['vrrp_notify_fifo', 'notify_fifo'];
 /** With `enable_script_security`, keepalived might stop running such a script of the operator. */
 const scriptKeyword =
   /^(notify(?!_fifo$|_priority_changes$)\w*|(?!track_)\w+_script|quorum_(up|down)|misc_path)$/;
 /** The findings of `doctor` that the edits must have fixed. */
 const fixedChecks = /^keepalived\.(track-file|liveness|preempt|state|instance)$/;
+const trackingChecks = /^keepalived\.(track-file|liveness|instance)$/;
 
 /** How a command chooses the priorities. */
 export interface Tuning {
   /** In the order of the traffic groups. */
   readonly bands: readonly PriorityBand[];
   readonly place: Placer;
-  /** Without it, a file for the mode strict is only checked: its priorities are the operator's choice. */
+  /** Without it, a file for the mode strict that includes none of raftwall's is only checked. */
   readonly editsStrict?: boolean;
 }
 
-/** Adds to a keepalived.conf what raftwall needs and the file lacks. The methods throw `KeepalivedConfError`. */
+/** Writes raftwall's files for keepalived, and adds to keepalived.conf what it lacks. The methods throw `KeepalivedConfError`. */
 export class KeepalivedEdits {
   readonly notes: string[] = [];
   readonly #source: KeepalivedSource;
@@ -50,7 +57,7 @@ export class KeepalivedEdits {
   apply(config: DaemonConfig, { bands, place, editsStrict }: Tuning): readonly PriorityBand[] {
     const vrrp = config.vrrp!;
     const isStrict = vrrp.mode === 'strict';
-    if (isStrict && !editsStrict) {
+    if (isStrict && !editsStrict && this.#source.ownIncludes.length === 0) {
       this.#verify(config, []);
       return bands;
     }
@@ -60,72 +67,83 @@ export class KeepalivedEdits {
     const placed = isStrict ? [] : readings;
     for (const reading of placed) reading.requirePreemptible();
     const decisions = placed.map((it, i) => place(it, bands[i], config.node.id));
-    const units = readings.map(
-      (it, i) => new UnitEdits(this.#source.conf, this.#editor, it, decisions[i] ?? null),
-    );
-    for (const unit of units) unit.apply();
-    const isWeighted = placed.some(({ standing }) => hasWeights(standing));
-    const definitions = [
-      ...this.#editGlobals(vrrp.fifo, isWeighted),
-      ...units.flatMap((it) => it.definitions),
-    ];
-    if (definitions.length > 0) {
-      this.#editor.prepend(this.#machine.keepalivedFile, [addedHeading, ...definitions]);
+    for (const reading of readings) {
+      const edits = new UnitEdits(this.#source.conf, this.#editor, reading);
+      edits.joinSyncGroup();
+      if (!isStrict) edits.editInstances();
+      this.notes.push(...edits.notes);
     }
-    this.notes.push(...units.flatMap(({ notes }) => notes));
+    const units = readings.map((it, i) => new UnitLines(it, decisions[i] ?? null));
+    if (!this.#isCompleteInline(config, units)) {
+      const paths = readings.flatMap(({ trackFiles }) => trackFiles);
+      const inline = inlineStatements(this.#source, paths, vrrp.fifo);
+      const isWeighted = placed.some(({ standing }) => hasWeights(standing));
+      this.#editor.removeAll(inline);
+      this.#writeFiles(units, this.#globalLines(vrrp.fifo, inline, isWeighted));
+    }
+    this.notes.push(...units.flatMap(({ notes }) => notes), ...this.#templateNotes());
     this.#verify(config, units);
     return isStrict ? bands : decisions.map(({ band }) => band);
   }
 
-  /** @returns A new `global_defs`, if one is needed. */
-  #editGlobals(fifo: string, isWeighted: boolean): readonly string[] {
-    const { top, conf } = this.#source;
-    const blocks = all(top, 'global_defs');
-    const globals = blocks.flatMap(({ body }) => body);
-    const has = (keyword: string): boolean => all(globals, keyword).length > 0;
-    const lines = this.#editFifo(fifo, globals);
-    if (!has('vrrp_higher_prio_send_advert') && !has('vrrp_strict')) {
-      lines.push('vrrp_higher_prio_send_advert true');
-    }
-    if (isWeighted && !conf.notifiesPriority) {
-      for (const it of all(globals, 'vrrp_notify_priority_changes')) this.#editor.disable(it);
-      lines.push('vrrp_notify_priority_changes true');
-    }
-    const hasScripts = descendants(top).some(({ keyword }) => scriptKeyword.test(keyword));
-    if (!has('enable_script_security') && !hasScripts) lines.push('enable_script_security');
-    if (blocks[0] === undefined) return block('global_defs', lines);
-    this.#editor.insert(blocks[0], lines);
-    return [];
+  /** A file that has all of raftwall's lines in itself stays as it is. It may come from a template too. */
+  #isCompleteInline(config: DaemonConfig, units: readonly UnitLines[]): boolean {
+    const { conf, top, ownIncludes } = this.#source;
+    if (ownIncludes.length > 0 || units.some((it) => it.deviationIn(conf))) return false;
+    const globals = all(top, 'global_defs').flatMap(({ body }) => body);
+    const fifo = conf.fifos.find(({ path }) => path === config.vrrp!.fifo);
+    const fifoUser = fifo?.user ?? all(globals, 'script_user')[0]?.words[0];
+    const isFifoDone = fifo ? fifoUser === this.#machine.user : freeFifo(globals) === undefined;
+    const isTracked = findingsOf(conf, config, trackingChecks).length === 0;
+    return isFifoDone && isTracked && decidesOnAnswers(globals);
   }
 
-  /** With a user's name the line does not depend on script_user. @returns The line, if it has to be added. */
-  #editFifo(fifo: string, globals: readonly Statement[]): string[] {
-    const { user } = this.#machine;
-    const line = (keyword: string): string =>
-      `${keyword} ${keepalivedWord(fifo)} ${keepalivedWord(user)}`;
-    const inForce = fifoKeywords.map((keyword) => all(globals, keyword)[0]);
-    const present = inForce.find((it) => it?.words[0] === fifo);
-    if (present !== undefined) {
-      const [scriptUser] = all(globals.slice(0, globals.indexOf(present)), 'script_user');
-      const named = present.words[1] ?? scriptUser?.words[0];
-      if (named !== user) this.#editor.replace(present, line(present.keyword));
-      return [];
+  #writeFiles(units: readonly UnitLines[], globals: readonly string[]): void {
+    const files = new IncludedFiles(this.#source, this.#editor);
+    const lines = globals.length > 0 ? [...block('global_defs', globals)] : [];
+    if (units.some(({ offset }) => offset !== 0)) {
+      const path = offsetFileOf(this.#source.file);
+      this.#editor.write(path, '1\n');
+      lines.push(...block(`track_file ${OFFSET_NAME}`, [`file ${keepalivedWord(path)}`]));
     }
-    const free = fifoKeywords[inForce.indexOf(undefined)];
-    if (free !== undefined) return [line(free)];
-    this.notes.push('Both notify FIFOs are in use. raftwalld will follow only the VIPs.');
-    return [];
+    files.setGlobal([...lines, ...units.flatMap((it) => it.write(files))]);
   }
 
-  #verify(config: DaemonConfig, units: readonly UnitEdits[]): void {
+  /** The lines of `global_defs` that the site's files lack. @param inline Are being removed from them. */
+  #globalLines(fifo: string, inline: readonly Statement[], isWeighted: boolean): readonly string[] {
+    const site = siteLines(descendants(this.#source.top)).filter((it) => !inline.includes(it));
+    const globals = all(site, 'global_defs').flatMap(({ body }) =>
+      body.filter((it) => !inline.includes(it)),
+    );
+    const lines: string[] = [];
+    const keyword = freeFifo(globals);
+    // With a user's name the line does not depend on script_user.
+    if (keyword)
+      lines.push(`${keyword} ${keepalivedWord(fifo)} ${keepalivedWord(this.#machine.user)}`);
+    else this.notes.push('Both notify FIFOs are in use. raftwalld will follow only the VIPs.');
+    if (!decidesOnAnswers(globals)) lines.push('vrrp_higher_prio_send_advert true');
+    if (isWeighted) lines.push('vrrp_notify_priority_changes true');
+    const hasScripts = site.some((it) => scriptKeyword.test(it.keyword));
+    if (!hasScripts) lines.push('enable_script_security');
+    return lines;
+  }
+
+  #templateNotes(): readonly string[] {
+    const edited = [...this.#editor.result().keys()].filter((it) => !isOwnFile(it));
+    if (edited.length === 0) return [];
+    return [
+      `If a template generates ${edited.join(' or ')}, make the same changes in the template.`,
+    ];
+  }
+
+  #verify(config: DaemonConfig, units: readonly UnitLines[]): void {
     const { file, configId, conf: before } = this.#source;
     const { conf } = readKeepalivedSource(file, configId, this.#editor.result());
     const unplaced = (text: string): string => text.replace(/:\d+: /, '');
     const known = new Set(before.remarks.map(({ text }) => unplaced(text)));
     const problems = [
       ...conf.remarks.map(({ text }) => text).filter((text) => !known.has(unplaced(text))),
-      ...keepalivedChecks(conf, config)
-        .filter(({ check, severity }) => severity !== 'ok' && fixedChecks.test(check))
+      ...findingsOf(conf, config, fixedChecks)
         // An outdated script works, and a file for the mode strict is only checked.
         .filter(({ code }) => code !== 'keepalived-settings')
         .map(({ found }) => found),
@@ -135,8 +153,34 @@ export class KeepalivedEdits {
       const outcome = isStrict
         ? 'must be edited by hand for the mode strict'
         : 'cannot be edited safely';
-      throw new KeepalivedConfError(`${file} ${outcome}: ${problems.join('; ')}`, null);
+      const hint = this.#source.ownIncludes.length > 0 ? `. ${includeRule}` : '';
+      throw new KeepalivedConfError(`${file} ${outcome}: ${problems.join('; ')}${hint}`, null);
     }
-    for (const unit of units) unit.verify(conf);
+    const [deviation] = units.flatMap((it) => it.deviationIn(conf) ?? []);
+    if (deviation === undefined) return;
+    const problem = `${deviation.name} cannot be edited safely: another instance shares a check or the track file, or an include is misplaced. ${includeRule}`;
+    throw new KeepalivedConfError(problem, deviation.place);
   }
+}
+
+const includeRule =
+  'raftwall/global.conf must be included first, and the file of a sync group or an instance last in its block';
+
+function findingsOf(
+  conf: KeepalivedConf,
+  config: DaemonConfig,
+  checks: RegExp,
+): ReturnType<typeof keepalivedChecks> {
+  return keepalivedChecks(conf, config).filter(
+    ({ check, severity }) => severity !== 'ok' && checks.test(check),
+  );
+}
+
+function freeFifo(globals: readonly Statement[]): string | undefined {
+  return fifoKeywords.find((keyword) => all(globals, keyword).length === 0);
+}
+
+/** Whether the lines decide if a MASTER answers the advert that it yields to. */
+function decidesOnAnswers(globals: readonly Statement[]): boolean {
+  return all(globals, 'vrrp_higher_prio_send_advert', 'vrrp_strict').length > 0;
 }

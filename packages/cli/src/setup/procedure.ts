@@ -105,7 +105,7 @@ export async function carryOut(
     const { cluster, node } = plan.config;
     const names = { cluster: cluster.name, node: node.id, config: machine.configFile };
     const readAccess = plan.grants.map(({ path }) => path);
-    const outcome = { dryRun: isDryRun, changed: !isDryRun && hasChanges, files, readAccess };
+    const outcome = { dryRun: isDryRun, changed: hasChanges, files, readAccess };
     await terminal.out(jsonText({ ...names, ...outcome, notes: plan.notes, findings, next }));
   } else if (isDryRun) await terminal.out('Dry run: nothing was changed.\n');
   else {
@@ -196,7 +196,7 @@ export async function editKeepalived(
   writer: FileWriter,
   { plan, machine }: Pick<Setup, 'plan' | 'machine'>,
 ): Promise<void> {
-  const isTested = plan.keepalivedChanges.some(({ before }) => before !== null);
+  const isTested = plan.keepalivedChanges.length > 0 && existsSync(machine.keepalivedFile);
   const known = isTested ? await keepalivedErrors(machine) : [];
   for (const change of plan.keepalivedChanges) await writer.apply(change);
   const unplaced = (text: string): string => text.replace(/Line \d+/, '');

@@ -1,6 +1,5 @@
-import { readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import {
-  all,
   descendants,
   disabledMark,
   KeepalivedConfError,
@@ -35,21 +34,29 @@ const prefixForm = /^(?:[@$]\S+[ \t]+)*/;
 
 /** Changes single statements of keepalived.conf and its includes, and keeps all other bytes. */
 export class SourceEditor {
+  readonly #top: readonly Statement[];
   readonly #statements: readonly Statement[];
+  readonly #written = new Map<string, Buffer>();
   readonly #sources = new Map<string, Source>();
 
   constructor(top: readonly Statement[]) {
+    this.#top = top;
     this.#statements = descendants(top);
   }
 
-  /** Inserts lines before the first statement of a file and its comment. A byte-order mark is dropped. */
-  prepend(file: string, lines: readonly string[]): void {
+  /** Sets the whole content of one of raftwall's own files. @param path Without symbolic links. */
+  write(path: string, text: string): void {
+    this.#written.set(path, Buffer.from(text));
+  }
+
+  /** Inserts a line before the first statement or include of a file and its comment. A byte-order mark is dropped. */
+  prepend(file: string, line: string): void {
     const source = this.#source(file);
     const mark = source.text.startsWith(byteOrderMark) ? byteOrderMark.length : 0;
     const head = source.text.slice(mark, source.pieces[0]?.start);
     const start = mark + (/^[\s\S]*\n[ \t\r]*\n/.exec(head)?.[0].length ?? 0);
     if (mark > 0) source.edits.push({ start: 0, end: mark, text: '' });
-    this.#edit(source, start, start, `${lines.join('\n')}\n\n`);
+    this.#edit(source, start, start, `${line}\n`);
   }
 
   /** Inserts lines at the start of a block. Each two leading spaces of a line become one level of the file's indentation. */
@@ -66,17 +73,23 @@ export class SourceEditor {
     this.#edit(source, at, at, `\n${added}${isLineShared ? `\n${outer}${step}` : ''}`);
   }
 
+  /** Inserts a line at the end of a block. */
+  append(block: Statement, line: string): void {
+    const { source, piece, index } = this.#find(block);
+    const last = lastPieceOf(source, index);
+    if (last?.text !== '}') throw uneditable(block);
+    const outer = indentAt(source, piece);
+    const step = indentAt(source, source.pieces[index + 2]!).slice(outer.length) || '  ';
+    const lineStart = source.text.lastIndexOf('\n', last.start) + 1;
+    const isAlone = source.text.slice(lineStart, last.start).trim() === '';
+    if (isAlone) this.#edit(source, lineStart, lineStart, `${outer}${step}${line}\n`);
+    else this.#edit(source, last.start, last.start, `\n${outer}${step}${line}\n${outer}`);
+  }
+
   replace(statement: Statement, text: string): void {
     const { source, piece } = this.#find(statement);
     const start = piece.start + prefixForm.exec(piece.text)![0].length;
     this.#edit(source, start, piece.start + piece.text.length, text);
-  }
-
-  /** Replaces the block's last statement with the keyword of `text`, or inserts one. */
-  set(head: Statement, text: string): void {
-    const present = all(head.body, text.split(' ')[0]!).at(-1);
-    if (present === undefined) this.insert(head, [text]);
-    else this.replace(present, text);
   }
 
   /** Turns a statement into a comment, on a line of its own. @param suffix Follows the statement. */
@@ -99,16 +112,21 @@ export class SourceEditor {
     this.#edit(source, start, start + lines[line - 1]!.length, '');
   }
 
-  /** Deletes a statement with its block, and the lines that it has alone. */
-  remove(statement: Statement): void {
-    const { source, piece, index } = this.#find(statement);
-    let [last, depth] = [piece, 0];
-    for (const it of source.pieces.slice(index + 1)) {
-      if (depth === 0 && it.text !== '{') break;
-      depth += Number(it.text === '{') - Number(it.text === '}');
-      last = it;
+  /** Deletes the statements, and the blocks that have no others. */
+  removeAll(statements: readonly Statement[], within: readonly Statement[] = this.#top): void {
+    const isGone = (it: Statement): boolean =>
+      statements.includes(it) || (it.body.length > 0 && it.body.every(isGone));
+    for (const it of within) {
+      if (isGone(it)) this.#remove(it);
+      else this.removeAll(statements, it.body);
     }
-    if (depth > 0) throw uneditable(statement);
+  }
+
+  /** Deletes a statement with its block, and the lines that it has alone. */
+  #remove(statement: Statement): void {
+    const { source, piece, index } = this.#find(statement);
+    const last = lastPieceOf(source, index);
+    if (last === undefined) throw uneditable(statement);
     const [lineStart, end] = [
       source.text.lastIndexOf('\n', piece.start) + 1,
       last.start + last.text.length,
@@ -119,10 +137,15 @@ export class SourceEditor {
     else this.#edit(source, lineStart, end + rest.length, '');
   }
 
-  /** The new content of each changed file, by its path without symbolic links. */
+  /** The new content of each changed file, by its path without symbolic links. Those that others include come first. */
   result(): ReadonlyMap<string, Buffer> {
-    const changed = [...this.#sources].filter(([, { edits }]) => edits.length > 0);
-    return new Map(changed.map(([path, source]) => [path, Buffer.from(edited(source), 'latin1')]));
+    const written = [...this.#written].filter(
+      ([path, content]) => !existsSync(path) || !readFileSync(path).equals(content),
+    );
+    const changed = [...this.#sources]
+      .filter(([, { edits }]) => edits.length > 0)
+      .map(([path, source]) => [path, Buffer.from(edited(source), 'latin1')] as const);
+    return new Map([...written, ...changed]);
   }
 
   /** A file that is included twice gets the same edit twice. */
@@ -174,9 +197,20 @@ function sourceOf(text: string): Source {
   return { text, pieces, edits: [] };
 }
 
+/** The brace that closes a statement's block, or else the statement. Undefined if the block does not end in this file. */
+function lastPieceOf({ pieces }: Source, index: number): Piece | undefined {
+  let [last, depth] = [pieces[index], 0];
+  for (const it of pieces.slice(index + 1)) {
+    if (depth === 0 && it.text !== '{') break;
+    depth += Number(it.text === '{') - Number(it.text === '}');
+    last = it;
+  }
+  return depth > 0 ? undefined : last;
+}
+
 function edited({ text, edits }: Source): string {
   let [result, position] = ['', 0];
-  for (const edit of edits.toSorted((a, b) => a.start - b.start)) {
+  for (const edit of edits.toSorted((a, b) => a.start - b.start || a.end - b.end)) {
     result += text.slice(position, edit.start) + edit.text;
     position = Math.max(position, edit.end);
   }

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import type { TrafficGroupOptions, VrrpOptions } from '@raftwall/daemon/config';
 import {
   all,
+  asWritten,
   bonusOf,
   type Check,
   checksInForce,
@@ -10,11 +11,13 @@ import {
   KeepalivedConfError,
   type KeepalivedSource,
   OWNER_PRIORITY,
+  offsetOf,
   priorityRuleOf,
   type Statement,
   scriptsReading,
   type VrrpInstance,
 } from '@raftwall/keepalived/conf';
+import { siteLines } from './inline-lines.ts';
 import { type Unit, unitWith } from './keepalived-units.ts';
 import { hasVip, type Machine } from './machine.ts';
 import { hasWeights, type Standing } from './priorities.ts';
@@ -24,7 +27,13 @@ import { distinctVips } from './vrrp-settings.ts';
 export class UnitReading {
   readonly group: TrafficGroupOptions;
   readonly unit: Unit;
-  /** The name for a new `track_file`. */
+  /** Its `vrrp_sync_group`, unless that is in raftwall's own file. */
+  readonly siteGroup: Statement | undefined;
+  /** `nopreempt` and the priority 255 leave no room for an offset, so raftwall's files set the priorities. */
+  readonly isPinned: boolean;
+  /** The path in raftwall.yaml, and an outdated one in keepalived.conf. */
+  readonly trackFiles: readonly string[];
+  /** The name of raftwall's `track_file`. */
   readonly trackName: string;
   readonly isMaster: boolean;
   /** keepalived runs, and the VIPs are on another firewall. */
@@ -33,7 +42,7 @@ export class UnitReading {
   readonly weight: number;
   /** The weight of the liveness script, as written; 0 without one. */
   readonly scriptWeight: number;
-  /** The priority with passing checks, without anything of raftwall. */
+  /** The priority with passing checks, without the weights of the track file and the script. */
   readonly plain: number;
   readonly standing: Standing;
   readonly #source: KeepalivedSource;
@@ -49,16 +58,23 @@ export class UnitReading {
     this.group = vrrp.groups[index]!;
     const { name, trackFile, virtualAddresses, instance } = this.group;
     this.unit = unitWith(conf, name, virtualAddresses, instance);
-    const { instances } = this.unit;
+    const { instances, syncGroup } = this.unit;
+    this.siteGroup = all(siteLines(source.top), 'vrrp_sync_group').find(
+      ({ words }) => words[0] === syncGroup?.name,
+    );
+    this.isPinned = instances
+      .map(asWritten)
+      .some(({ nopreempt, priority }) => nopreempt || priority === OWNER_PRIORITY);
     this.trackName = `raftwall_${basename(trackFile).replace(/\W/g, '_')}`;
     this.#path = this.#stalePath(vrrp) ?? trackFile;
+    this.trackFiles = [trackFile, this.#path];
     this.isMaster = hasVip(machine, distinctVips(virtualAddresses));
     this.isBackup = machine.isKeepalivedRunning && !this.isMaster;
     this.weight = Math.max(0, priorityRuleOf(conf, this.#path)?.fileWeight ?? 0);
     this.#lowest = instances.toSorted((a, b) => this.readyOf(a) - this.readyOf(b))[0]!;
     const ours = checksInForce(conf, this.#lowest).filter((it) => this.isOurs(it));
     this.scriptWeight = ours.find(({ kind }) => kind === 'script')?.weight ?? 0;
-    this.plain = this.#lowest.priority + bonusOf(this.operatorChecks(this.#lowest));
+    this.plain = this.#plainOf(this.#lowest);
     const checks = instances.flatMap((it) => this.operatorChecks(it));
     const distinct = [...new Map(checks.map((it) => [`${it.kind} ${it.name}`, it])).values()];
     const weights = (isFile: boolean): number[] =>
@@ -86,7 +102,7 @@ export class UnitReading {
   }
 
   isOurs(check: Check, conf: KeepalivedConf = this.#source.conf): boolean {
-    return [this.group.trackFile, this.#path].some((path) => isRaftwallCheck(conf, path, check));
+    return this.trackFiles.some((path) => isRaftwallCheck(conf, path, check));
   }
 
   operatorChecks(
@@ -99,8 +115,28 @@ export class UnitReading {
   /** Its priority now, while this firewall is ready and the checks pass. */
   readyOf(instance: VrrpInstance): number {
     const rule = this.weight > 0 ? priorityRuleOf(this.#source.conf, this.#path) : null;
-    const plain = instance.priority + bonusOf(this.operatorChecks(instance));
-    return rule?.readyPriorities.get(instance.name) ?? plain;
+    const ready = rule?.readyPriorities.get(instance.name);
+    if (ready === undefined) return this.#plainOf(instance);
+    return ready - instance.priority + this.#priorityOf(instance);
+  }
+
+  /** Whether a line of the site keeps changes of the instance's priority out of the FIFO. */
+  forbidsNotifications(instance: VrrpInstance): boolean {
+    const globals = all(siteLines(this.#source.top), 'global_defs').flatMap(({ body }) => body);
+    const isSet = all(globals, 'vrrp_notify_priority_changes').length > 0;
+    const inherited =
+      this.unit.syncGroup?.notifiesPriority ?? (!isSet || this.#source.conf.notifiesPriority);
+    return !(asWritten(instance).notifiesPriority ?? inherited);
+  }
+
+  #plainOf(instance: VrrpInstance): number {
+    const offset = offsetOf(this.#source.conf, instance);
+    return this.#priorityOf(instance) + offset + bonusOf(this.operatorChecks(instance));
+  }
+
+  /** A priority in raftwall's file no longer counts when the operator has removed the reason for it. */
+  #priorityOf(instance: VrrpInstance): number {
+    return (this.isPinned ? instance : asWritten(instance)).priority;
   }
 
   block(name: string, ...keywords: readonly string[]): Statement | undefined {
@@ -109,14 +145,14 @@ export class UnitReading {
 
   /** An error at the `priority` line. */
   refusal(problem: string): KeepalivedConfError {
-    const { name, priority } = this.#lowest;
-    const text = `priority ${priority} of ${name} ${problem}`;
+    const { name } = this.#lowest;
+    const text = `priority ${asWritten(this.#lowest).priority} of ${name} ${problem}`;
     return new KeepalivedConfError(text, this.#line(this.#lowest, 'priority'));
   }
 
   /** Equal priorities stand in for `nopreempt`, but not once a check changes them. */
   requirePreemptible(): void {
-    const held = this.unit.instances.find(({ nopreempt }) => nopreempt);
+    const held = this.unit.instances.find((it) => asWritten(it).nopreempt);
     if (held === undefined || !hasWeights(this.standing)) return;
     const problem = `nopreempt keeps the weighted checks of ${held.name} from moving the VIPs, and raftwall needs preemption. Remove nopreempt if they should move the VIPs, or else stop tracking them`;
     throw new KeepalivedConfError(problem, this.#line(held, 'nopreempt'));
@@ -124,7 +160,7 @@ export class UnitReading {
 
   #line({ name }: VrrpInstance, keyword: string): Statement {
     const head = this.block(name, 'vrrp_instance')!;
-    return all(head.body, keyword).at(-1) ?? head;
+    return all(siteLines(head.body), keyword).at(-1) ?? head;
   }
 
   /** A track file that raftwall wrote, by its name or its script, but whose path is not in raftwall.yaml. */

@@ -11,7 +11,7 @@ import { conntrackdSections } from '../setup/conntrackd.ts';
 import { startConntrackd } from '../setup/conntrackd-service.ts';
 import { moveAside } from '../setup/data-directory.ts';
 import type { FileChange } from '../setup/file-changes.ts';
-import { removalChanges } from '../setup/keepalived-removal.ts';
+import { ownFilesStep, removalChanges } from '../setup/keepalived-removal.ts';
 import { hasVip, inspectMachine, requireRoot } from '../setup/machine.ts';
 import type { CommonOptions } from '../setup/procedure.ts';
 import { Services } from '../setup/services.ts';
@@ -138,6 +138,7 @@ function stepsOf(plan: Abort): readonly Step[] {
   const others = status?.members.filter(({ id }) => id !== status.node) ?? [];
   return [
     ...(carries.includes(true) ? asMaster : [raftwalld, conntrackd, keepalived]).flat(),
+    ...ownFilesStep(machine, services),
     ...plan.scripts,
     ...(originals ? [restoreStep(originals, plan)] : []),
     ...(dependents === '' ? [moveStep(plan)] : []),

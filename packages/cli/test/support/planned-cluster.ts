@@ -8,6 +8,7 @@ import { type Plan, planFirewall, planNode, readKeepalived } from '../../src/set
 import type { Placement } from '../../src/setup/priorities.ts';
 import { placeMember } from '../../src/setup/realignment.ts';
 import { vrrpSettings } from '../../src/setup/vrrp-settings.ts';
+import { wholeConf } from './whole-conf.ts';
 
 /** A firewall on which the setup commands change keepalived.conf, and nothing else. */
 export class PlannedFirewall {
@@ -35,6 +36,11 @@ export class PlannedFirewall {
 
   set text(text: string) {
     writeFileSync(this.machine.keepalivedFile, text);
+  }
+
+  /** With raftwall's lines in place of their includes. */
+  get whole(): string {
+    return wholeConf(this.machine.keepalivedFile);
   }
 
   get trackFile(): string {
@@ -81,7 +87,10 @@ export class PlannedFirewall {
 
   #apply({ config, bands, keepalivedChanges }: Plan): void {
     [this.config, this.bands] = [config, bands];
-    for (const { path, after } of keepalivedChanges) writeFileSync(path, after);
+    for (const { path, after } of keepalivedChanges) {
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, after);
+    }
   }
 }
 

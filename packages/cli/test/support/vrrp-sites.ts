@@ -107,7 +107,8 @@ export class KeepalivedModel {
   }
 
   preempts(instance: string): boolean {
-    return !find(this.#named(instance), 'nopreempt') || this.#base(instance) === 255;
+    const last = this.#named(instance)?.findLast(({ words }) => /^(no)?preempt$/.test(words[0]!));
+    return last?.words[0] !== 'nopreempt' || this.#base(instance) === 255;
   }
 
   /** The advertised priority; 0 in FAULT. */
@@ -124,9 +125,9 @@ export class KeepalivedModel {
       this.#base(instance) === 255 || (!!group && !find(group, 'sync_group_tracking_weight'));
     const effects = kinds.flatMap((kind) =>
       [this.#named(instance), group].flatMap((body) =>
-        (find(body, `track_${kind}`)?.body ?? []).map((it) =>
-          this.#effect(kind, it, isStrict && body !== group, results(it.words[0]!)),
-        ),
+        (body ?? [])
+          .flatMap((list) => (list.words[0] === `track_${kind}` ? list.body : []))
+          .map((it) => this.#effect(kind, it, isStrict && body !== group, results(it.words[0]!))),
       ),
     );
     return effects.reduce((a, b) => a + b, 0);
@@ -145,7 +146,7 @@ export class KeepalivedModel {
   }
 
   #base(instance: string): number {
-    return Number(find(this.#named(instance), 'priority')?.words[1]);
+    return Number(find(this.#named(instance)?.toReversed(), 'priority')?.words[1]);
   }
 
   #named(name: string): Node[] | undefined {

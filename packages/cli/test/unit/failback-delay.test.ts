@@ -93,20 +93,30 @@ describe('the setup', () => {
     const firewall = await setUp(text);
     expect(delayOf(firewall)).toBe(ms);
     const source = readKeepalivedSource(firewall.machine.keepalivedFile, 'fw1');
-    const restored = [...withoutRaftwall(source, firewall.config.vrrp!).values()].join();
+    const restored = String(
+      withoutRaftwall(source, firewall.config.vrrp!).get(source.file) ?? firewall.text,
+    );
     const delays = (it: string) => it.match(/preempt_delay \d+|#.*/g);
     expect(delays(restored)).toEqual(delays(text));
   });
 
-  it.each(['', 'nopreempt', 'state MASTER'])('takes a new line after %j', async (former) => {
-    const firewall = await setUp(instance(`${former}\npreempt_delay 20`));
-    for (const seconds of [20, 5, 0]) {
-      firewall.text = firewall.text.replace('interface eth1', `$&\npreempt_delay ${seconds}`);
+  it.each(['preempt_delay 9', `${OFF}preempt_delay 9`, 'state MASTER\npreempt_delay 9'])(
+    'takes a new line after %j',
+    async (former) => {
+      const firewall = await setUp(instance(former));
+      firewall.text = firewall.text
+        .replace(/^ *preempt_delay 9/m, '')
+        .replace('interface eth1', '$&\npreempt_delay 20');
       await firewall.update([firewall]);
-      expect(delayOf(firewall)).toBe(1000 * seconds);
       expect(firewall.text.match(/preempt_delay/g)).toHaveLength(1);
-    }
-  });
+      expect(delayOf(firewall)).toBe(20_000);
+      // From now on the line needs no command.
+      for (const seconds of [5, 0]) {
+        firewall.text = firewall.text.replace(/preempt_delay \d+/, `preempt_delay ${seconds}`);
+        expect(delayOf(firewall)).toBe(1000 * seconds);
+      }
+    },
+  );
 
   it('brings back a line that an earlier release has deleted', async () => {
     const firewall = await setUp(instance(''));
@@ -121,7 +131,7 @@ describe('the setup', () => {
     const root = directoryWith({ 'etc/keepalived/keepalived.conf': instance('preempt_delay 20') });
     const command = 'init --name edge --id fw1 --address 127.0.0.1 --dry-run --root';
     const { out } = await runMain('/nowhere', [...command.split(' '), root]);
-    expect(out).toContain(`+  ${OFF}preempt_delay 20 # raftwalld applies it to failbacks\n`);
+    expect(out).toContain('+preempt_delay 0\n');
     expect(out).toContain('a failback waits 20 s');
   });
 });

@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { type DaemonConfig, parseConfig } from '@raftwall/daemon/config';
 import { keepalivedChecks } from '@raftwall/daemon/host-checks';
-import { readKeepalivedConf } from '@raftwall/keepalived/conf';
+import { priorityRuleOf, readKeepalivedConf } from '@raftwall/keepalived/conf';
 import { describe, expect, it } from 'vitest';
 import { spareLinkNotes } from '../../src/setup/spare-link.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
@@ -106,7 +106,8 @@ describe('keepalived.conf', () => {
       ),
     ).toEqual(before.filter((line) => line !== '' && line !== '}' && line !== '\t}'));
     expect(after.join('')).not.toMatch(/\n|enable_script_security/);
-    expect(after).toContain('\t\traftwall_ready');
+    expect(after).toContain('\tinclude raftwall/instance-VI_1.conf');
+    expect(read(root, 'etc/keepalived/raftwall/global.conf')).not.toContain('script_security');
     expect(read(root, `${MAIN}.before-raftwall`)).toBe(text);
     expect(configIn(root).vrrp?.groups[0]?.instance).toEqual({ kind: 'INSTANCE', name: 'VI_1' });
   });
@@ -124,9 +125,10 @@ vrrp_instance VI_1 { state MASTER
   priority 255
   virtual_ipaddress { \${VIP} } }`,
     });
-    const { groups, instances } = readKeepalivedConf(join(root, MAIN), 'fw1');
-    expect(groups.map(({ members }) => members.toSorted())).toEqual([['VI_1', 'VI_2']]);
-    expect(instances.map(({ priority }) => priority)).toEqual([128, 128]);
+    const conf = readKeepalivedConf(join(root, MAIN), 'fw1');
+    expect(conf.groups.map(({ members }) => members.toSorted())).toEqual([['VI_1', 'VI_2']]);
+    const rule = priorityRuleOf(conf, configIn(root).vrrp.groups[0].trackFile);
+    expect([...rule.readyPriorities.values()]).toEqual([254, 254]);
     expect(read(root, MAIN)).toContain('\n  @fw2 priority 90\n');
   });
 
@@ -140,8 +142,12 @@ ${instance(1, 'track_file {\n ready\n }\n track_script { check }')}`,
     const conf = readKeepalivedConf(join(root, MAIN));
     expect(conf.fifos.map(({ path }) => path)).toEqual(['/run/mine', configIn(root).vrrp?.fifo]);
     expect(conf.instances[0]).toMatchObject({
-      trackFiles: [{ name: 'raftwall_ready' }, { name: 'ready', weight: 1 }],
-      trackScripts: [{ name: 'raftwall_ready_alive' }, { name: 'check', weight: 0 }],
+      trackFiles: [
+        { name: 'ready', weight: 1 },
+        { name: 'raftwall_offset' },
+        { name: 'raftwall_ready' },
+      ],
+      trackScripts: [{ name: 'check', weight: 0 }, { name: 'raftwall_ready_alive' }],
     });
   });
 
@@ -237,7 +243,7 @@ ${instance(1, 'track_file {\n ready\n }\n track_script { check }')}`,
   });
 
   it.each([
-    [`$HOW=nopreempt\n${instance(1, '$HOW')}`, 'conf:5: nopreempt comes from a parameter', []],
+    [`$HOW=state MASTER\n${instance(1, '$HOW')}`, 'conf:5: state comes from a parameter', []],
     [instance(1).slice(0, -2), 'conf:1: vrrp_instance has no closing }', []],
     [instance(1).slice(0, -2) + instance(2), 'block vrrp_instance in vrrp_instance', []],
     [instance(1).replace('ipaddress', 'ipadress'), 'conf:5: raftwall skips the unknown block', []],

@@ -20,6 +20,7 @@ interface Conversion {
 const resultsOf =
   (bits: number, file = 1, alive = 1): Results =>
   (name) => {
+    if (name === 'raftwall_offset') return 1;
     if (name.startsWith('raftwall')) return name.endsWith('alive') ? alive : file;
     return (bits >> Number(name.slice(1))) & 1;
   };
@@ -61,7 +62,8 @@ async function convert(
       expect(text.split('\n')[line - 1], message).toMatch(/^(priority|nopreempt|vrrp_instance)/);
       break;
     }
-    done.push({ before: new KeepalivedModel(text), after: new KeepalivedModel(firewall.text) });
+    expect(firewall.text.match(/priority \d+/g)).toEqual(text.match(/priority \d+/g));
+    done.push({ before: new KeepalivedModel(text), after: new KeepalivedModel(firewall.whole) });
   }
   return done;
 }
@@ -174,7 +176,7 @@ it.each([[[150, 100]], [[100, 100]], [[200, 150, 100]]])(
   },
 );
 
-it('H4: keepalived-update lowers a priority line that was put back, and hides the checks', async () => {
+it('H4: keepalived-update lowers a priority that has lost its offset, and hides the checks', async () => {
   const check = { kind: 'script', weight: 50, reverse: false, isInline: false, on: 'both' };
   const firewalls = await plannedFirewalls(directoryWith(), 1);
   await convert(
@@ -182,7 +184,7 @@ it('H4: keepalived-update lowers a priority line that was put back, and hides th
     firewalls,
   );
   const [first] = firewalls;
-  first.text = first.text.replace(/priority \d+/, 'priority 150');
+  first.text = first.whole.replace(/raftwall_offset weight.*/, '');
   await first.update(firewalls);
   expect(first.placement.ready).toBe(250);
 });

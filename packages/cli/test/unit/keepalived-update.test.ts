@@ -55,10 +55,13 @@ function rewrite(
 
 /** One round must be enough, and a second must change nothing. @returns The ready priorities, and then the weight. */
 async function updated(cluster: Cluster): Promise<readonly number[]> {
+  const lines = () => cluster.map(({ text }) => text.match(/priority \d+/g));
+  const written = lines();
   for (const it of cluster) await it.update(cluster);
-  const texts = cluster.map(({ text }) => text);
+  expect(lines()).toEqual(written);
+  const texts = cluster.map(({ whole }) => whole);
   for (const it of cluster) await it.update(cluster);
-  expect(cluster.map(({ text }) => text)).toEqual(texts);
+  expect(cluster.map(({ whole }) => whole)).toEqual(texts);
   const { weight } = cluster[0]!.placement!;
   const readies = cluster.map(({ placement }) => placement!.ready);
   expect(Math.max(...readies) - Math.min(...readies)).toBeLessThan(weight);
@@ -76,11 +79,14 @@ async function updated(cluster: Cluster): Promise<readonly number[]> {
 describe.each<[string, (firewall: PlannedFirewall, priority: number) => string]>([
   ['the file from before the setup', (_, priority) => plain(priority)],
   ['blocks with weight 20', (it, priority) => added(it, priority, 20)],
-  ['no track file', ({ text }) => text.replace(/track_file [^}]*}/g, '')],
-  ['no definition of the track file', ({ text }) => text.replace(/track_file \w[^}]*}/, '')],
-  ['an untracked track file', ({ text }) => text.replace(/track_file \{[^}]*}/, '')],
-  ['an untracked script', ({ text }) => text.replace(/(\{\s+)\w*alive\w*/, '$1')],
-  ['another path', ({ text, trackFile }) => text.replaceAll(trackFile, '/run/old')],
+  ['no track file', ({ whole }) => whole.replace(/track_file [^}]*}/g, '')],
+  [
+    'no definition of the track file',
+    ({ whole }) => whole.replace(/track_file \w*ready [^}]*}/, ''),
+  ],
+  ['an untracked track file', ({ whole }) => whole.replace(/track_file \{[^}]*}/, '')],
+  ['an untracked script', ({ whole }) => whole.replace(/(\{\s+)\w*alive\w*/, '$1')],
+  ['another path', ({ whole, trackFile }) => whole.replaceAll(trackFile, '/run/old')],
 ])("H7: %s gets the cluster's weight and its old rank", (name, damaged) => {
   it.each([0, 1])('on firewall %i, after init, release 0.2.0 and a manual setup', async (i) => {
     const priorities = [120, 100];
@@ -137,18 +143,16 @@ it('H4: brings back the checks that release 0.2.0 hid above 254, but not while a
 it("replaces the script of release 0.3.0, and keeps an operator's own", async () => {
   const cluster = await joined(100);
   const firewall = cluster[0]!;
-  const current = firewall.text;
+  const current = firewall.whole;
   const older = current.replace(/"\S+ -c 'true <\S+ /, `"/bin/sh -c '`);
   const own = older.replace('-3seconds', '-2seconds');
   expect(older).not.toBe(current);
-  for (const [before, after] of [
-    [older, current],
-    [own, own],
-  ] as const) {
-    firewall.text = before;
-    await firewall.update(cluster);
-    expect(firewall.text).toBe(after);
-  }
+  firewall.text = older;
+  await firewall.update(cluster);
+  expect(firewall.whole.match(/script ".*/g)).toEqual(current.match(/script ".*/g));
+  firewall.text = own;
+  await firewall.update(cluster);
+  expect(firewall.text).toBe(own);
 });
 
 describe('the command', () => {
@@ -195,7 +199,7 @@ describe('the command', () => {
     const root = await member({ [MAIN]: plain(100).replace('/24', '/24\n198.18.1.1') });
     writeFileSync(join(root, MAIN), text);
     expect(await update(root)).toMatchObject({ code: 0, err: '' });
-    const tracking = { trackFiles: [{ name: 'raftwall_ready' }] };
+    const tracking = { trackFiles: [{ name: 'raftwall_offset' }, { name: 'raftwall_ready' }] };
     expect(readKeepalivedConf(join(root, MAIN))).toMatchObject({
       groups: [],
       instances: [tracking, tracking],

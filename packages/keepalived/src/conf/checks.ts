@@ -1,5 +1,6 @@
 import type { KeepalivedConf, SyncGroup } from './conf.ts';
 import { OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
+import { OFFSET_NAME } from './own-files.ts';
 import type { Check } from './tracking.ts';
 
 export function syncGroupOf(conf: KeepalivedConf, { name }: VrrpInstance): SyncGroup | undefined {
@@ -22,6 +23,12 @@ export function checksInForce(conf: KeepalivedConf, instance: VrrpInstance): rea
     checks.set(key, isVital(check, instance) ? { ...check, weight: 0, reverse: false } : check);
   }
   return [...checks.values()].filter(({ weight }) => !isOwner || weight === 0);
+}
+
+/** The constant that raftwall's files add to the `priority` line. */
+export function offsetOf(conf: KeepalivedConf, instance: VrrpInstance): number {
+  const files = [...(syncGroupOf(conf, instance)?.trackFiles ?? []), ...instance.trackFiles];
+  return files.find(({ name }) => name === OFFSET_NAME)?.weight ?? 0;
 }
 
 /** What is left of a check where keepalived forbids weights. It says that it ignores an interface's weight, but applies it. */

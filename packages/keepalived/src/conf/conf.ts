@@ -3,6 +3,7 @@ import { expand } from './expansion.ts';
 import { withFailbackDelays } from './failback-delay.ts';
 import type { Drafts, Line } from './files.ts';
 import { instanceOf, type VrrpInstance } from './instance.ts';
+import type { OwnInclude } from './own-files.ts';
 import { type Remark, Remarks } from './remarks.ts';
 import { all, type Statement, statementsOf } from './statements.ts';
 import { additionsIn, type TakeoverAdditions } from './takeover.ts';
@@ -60,6 +61,8 @@ export interface KeepalivedSource {
   readonly file: string;
   /** The main file and all that it includes. */
   readonly files: readonly string[];
+  /** Its `include` lines for the files that raftwall writes. */
+  readonly ownIncludes: readonly OwnInclude[];
   readonly configId: string | undefined;
   readonly conf: KeepalivedConf;
   readonly top: readonly Statement[];
@@ -98,7 +101,8 @@ function parse(
   rewrite?: (line: string) => string,
 ): KeepalivedSource & { readonly written: readonly Line[] } {
   const id = configId ?? hostname().replace(/\..*/, '');
-  const { lines, written, files, conditionals } = expand(file, id, remarks, drafts, rewrite);
+  const expansion = expand(file, id, remarks, drafts, rewrite);
+  const { lines, written, files, ownIncludes, conditionals } = expansion;
   const [firstConditional] = conditionals.values();
   if (configId === undefined && firstConditional !== undefined && !conditionals.has(id)) {
     const problem = `no @ conditional names this host, ${id}`;
@@ -115,6 +119,7 @@ function parse(
   return {
     file,
     files,
+    ownIncludes,
     written,
     configId,
     conf,

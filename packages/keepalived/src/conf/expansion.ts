@@ -1,6 +1,8 @@
+import { resolve } from 'node:path';
 import { type ConfFile, ConfFiles, type Drafts, type Line } from './files.ts';
 import { Budget, DEPTH_MAX, LINE_BYTES_MAX } from './limits.ts';
 import { parseLoop } from './loops.ts';
+import { isOwnFile, type OwnInclude, realPathOf } from './own-files.ts';
 import { KeepalivedConfError, type Place, type Remarks } from './remarks.ts';
 import { secretStart } from './secrets.ts';
 import { firstStatement, trimBlanks, withoutComment } from './words.ts';
@@ -12,6 +14,7 @@ export interface Expansion {
   readonly written: readonly Line[];
   /** The main file and all that it includes. */
   readonly files: readonly string[];
+  readonly ownIncludes: readonly OwnInclude[];
   /** The ids that `@` conditionals name, each with its first place. */
   readonly conditionals: ReadonlyMap<string, Place>;
 }
@@ -42,6 +45,7 @@ class Expander implements Expansion {
   readonly lines: Line[] = [];
   readonly written: Line[] = [];
   readonly files: string[] = [];
+  readonly ownIncludes: OwnInclude[] = [];
   readonly conditionals = new Map<string, Place>();
   readonly #configId: string;
   readonly #remarks: Remarks;
@@ -165,9 +169,17 @@ class Expander implements Expansion {
       this.#remarks.add(source, `${problem}, and may read the file twice`);
     }
     const pattern = text.replace(includeForm, '');
-    for (const path of this.#files.included(pattern, this.#directory, source)) {
-      this.readFile(path, source);
-    }
+    const paths = isOwnFile(pattern)
+      ? this.#ownFile(pattern, source)
+      : this.#files.included(pattern, this.#directory, source);
+    for (const path of paths) this.readFile(path, source);
+  }
+
+  /** A template includes raftwall's files before they exist. keepalived logs that, and goes on. */
+  #ownFile(pattern: string, source: Place): readonly string[] {
+    const path = realPathOf(resolve(this.#directory, pattern));
+    this.ownIncludes.push({ file: source.file, line: source.line, path });
+    return this.#files.has(path, source) ? [path] : [];
   }
 
   /** Replaces parameters from left to right, also those in the inserted values. Null: there are none. */

@@ -1,6 +1,8 @@
-// keepalived's `preempt_delay` would also delay planned moves. So the setup disables it, and raftwalld reads the comment.
+// keepalived's `preempt_delay` would also delay planned moves. So raftwall's file overrides it, and raftwalld applies it.
+// Releases up to 0.5.0 turned the line into a comment, which raftwalld reads too.
 import type { Drafts, Line } from './files.ts';
-import type { FailbackDelay, VrrpInstance } from './instance.ts';
+import { asWritten, type FailbackDelay, type VrrpInstance } from './instance.ts';
+import { isOwnFile } from './own-files.ts';
 import { KeepalivedConfError } from './remarks.ts';
 import { delayMarks, disabledMark, firstBackupsOf, hasEarlierSetup } from './setup-traces.ts';
 import { all, type Statement } from './statements.ts';
@@ -44,14 +46,16 @@ export function withFailbackDelays(
   const original = originalOf(present, versions);
   return present.conf.instances.map((instance) => {
     const disabled = delayLinesOf(enabled, instance).filter(({ text }) => markForm.test(text));
+    const places = disabled.map(({ statement: { file, line } }) => ({ file, line }));
+    const inForce = delayLinesOf(present, instance).at(-1)?.statement;
+    if (inForce !== undefined && isOwnFile(inForce.file)) {
+      return { ...instance, failbackDelay: { ms: asWritten(instance).preemptDelayMs, places } };
+    }
     const [last, former] = [disabled.at(-1), delayLinesOf(original, instance).at(-1)];
     const ms = last === undefined ? deletedMs(former) : disabledMs(last, former, values);
     if (last === undefined && ms === 0) return instance;
-    const isLeftToKeepalived = instance.nopreempt || delayLinesOf(present, instance).length > 0;
-    const failbackDelay: FailbackDelay = {
-      ms: isLeftToKeepalived ? 0 : ms,
-      places: disabled.map(({ statement: { file, line } }) => ({ file, line })),
-    };
+    const isLeftToKeepalived = instance.nopreempt || inForce !== undefined;
+    const failbackDelay: FailbackDelay = { ms: isLeftToKeepalived ? 0 : ms, places };
     return { ...instance, failbackDelay };
   });
 }

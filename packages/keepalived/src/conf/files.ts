@@ -1,7 +1,8 @@
-import { closeSync, constants, openSync, readSync, realpathSync, statSync } from 'node:fs';
+import { closeSync, constants, openSync, readSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { Glob, hasWildcard } from './glob.ts';
 import { type Budget, BYTES_MAX, LINE_BYTES_MAX } from './limits.ts';
+import { realPathOf } from './own-files.ts';
 import { KeepalivedConfError, type Place, type Remarks } from './remarks.ts';
 
 /** One line of text and where it is from. */
@@ -48,24 +49,33 @@ export class ConfFiles {
     });
   }
 
+  /** Whether a file is on disk or among the drafts. @param path Without symbolic links. */
+  has(path: string, place: Place): boolean {
+    this.#budget.spend('files', 1, place);
+    const stats = reading(path, place, () => statSync(path, { throwIfNoEntry: false }));
+    return stats !== undefined || this.#drafts.has(path);
+  }
+
   /** @param from The include that names the file; null for the main file. */
   read(file: string, from: Place | null): ConfFile {
     return reading(file, from, () => {
-      const stats = statSync(file);
-      if (!stats.isFile()) throw new KeepalivedConfError(`${file} is not a regular file`, from);
+      const draft = this.#drafts.size > 0 ? this.#drafts.get(realPathOf(file)) : undefined;
+      const stats = statSync(file, { throwIfNoEntry: draft === undefined });
+      if (stats?.isFile() === false) {
+        throw new KeepalivedConfError(`${file} is not a regular file`, from);
+      }
       const start = { file, line: 1 };
-      if (isExecutable(stats.mode)) {
+      if (stats !== undefined && isExecutable(stats.mode)) {
         this.#remarks.add(start, 'keepalived refuses an executable file: run chmod a-x', 'error');
       }
-      const draft = this.#drafts.size > 0 ? this.#drafts.get(realpathSync.native(file)) : null;
       const bytes = draft ?? this.#bytesOf(file);
       this.#budget.spend('bytes', bytes.length, start);
       if (bytes.includes(0)) {
         throw new KeepalivedConfError('the file is UTF-16 or binary: save it as UTF-8', start);
       }
       return {
-        identity: `${stats.dev}:${stats.ino}`,
-        directory: realpathSync.native(dirname(file)),
+        identity: stats === undefined ? file : `${stats.dev}:${stats.ino}`,
+        directory: realPathOf(dirname(file)),
         lines: this.#linesOf(bytes.toString(), start),
       };
     });

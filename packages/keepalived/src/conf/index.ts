@@ -1,6 +1,6 @@
 // The reader of keepalived.conf. It loads no native code.
 
-export { bonusOf, checksInForce } from './checks.ts';
+export { bonusOf, checksInForce, offsetOf } from './checks.ts';
 export {
   type KeepalivedConf,
   type KeepalivedSource,
@@ -9,8 +9,16 @@ export {
   type SyncGroup,
   scriptsReading,
 } from './conf.ts';
-export { OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
+export { asWritten, OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
 export { isOutdatedScript, livenessScriptOf, opensTrackFile } from './liveness.ts';
+export {
+  blockFileOf,
+  globalFileOf,
+  isOwnFile,
+  OFFSET_NAME,
+  offsetFileOf,
+  ownDirectoryOf,
+} from './own-files.ts';
 export { isRaftwallCheck, type PriorityRule, priorityRuleOf } from './priority-rule.ts';
 export { redactedLines, redactedText } from './redacted.ts';
 export { KeepalivedConfError, placeText, visible } from './remarks.ts';

@@ -1,13 +1,14 @@
+import { isOwnFile } from './own-files.ts';
 import type { Place } from './remarks.ts';
 import { all, type Statement } from './statements.ts';
 import type { Tracker } from './tracking.ts';
 import type { Values, VirtualAddress } from './values.ts';
 
-/** A `preempt_delay` that the setup has disabled. */
+/** A `preempt_delay` that the setup has overridden or disabled. */
 export interface FailbackDelay {
   /** How long raftwalld delays a failback. 0 if keepalived ignored the line, or has an active one. */
   readonly ms: number;
-  /** The disabled lines. Empty if only the backup has the delay. */
+  /** The disabled lines. Empty if the delay is overridden, or if only the backup has it. */
   readonly places: readonly Place[];
 }
 
@@ -31,7 +32,15 @@ export interface VrrpInstance extends Tracker {
   readonly device: string | null;
   /** `notify_priority_changes`; null if it is not set. */
   readonly notifiesPriority: boolean | null;
+  /** Without the lines of raftwall's files. Missing if it includes none. */
+  readonly written?: WrittenSettings;
 }
+
+/** The settings of an instance that raftwall's files can override. */
+export type WrittenSettings = Pick<
+  VrrpInstance,
+  'priority' | 'nopreempt' | 'preemptDelayMs' | 'notifiesPriority'
+>;
 
 /** The settings of `global_defs` that instances inherit. */
 export interface InstanceDefaults {
@@ -45,6 +54,23 @@ export const OWNER_PRIORITY = 255;
 const version3AdvertMsMax = 40_950;
 
 export function instanceOf(
+  tracker: Tracker,
+  body: readonly Statement[],
+  defaults: InstanceDefaults,
+  values: Values,
+): VrrpInstance {
+  const instance = settingsOf(tracker, body, defaults, values);
+  const lines = body.filter(({ file }) => !isOwnFile(file));
+  if (lines.length === body.length) return instance;
+  return { ...instance, written: settingsOf(tracker, lines, defaults, values) };
+}
+
+/** The settings as the operator wrote them. */
+export function asWritten(instance: VrrpInstance): WrittenSettings {
+  return instance.written ?? instance;
+}
+
+function settingsOf(
   tracker: Tracker,
   body: readonly Statement[],
   defaults: InstanceDefaults,

@@ -1,4 +1,4 @@
-import { bonusOf, checksInForce, signedWeight, syncGroupOf } from './checks.ts';
+import { bonusOf, checksInForce, offsetOf, signedWeight, syncGroupOf } from './checks.ts';
 import { type KeepalivedConf, scriptsReading } from './conf.ts';
 import type { VrrpInstance } from './instance.ts';
 import type { Check } from './tracking.ts';
@@ -61,7 +61,8 @@ function instanceRule(
   const others = checks.filter((it) => !isOurs(it));
   const fileWeight = file ? signedWeight(file) : 0;
   const scriptBonus = script && script.weight > 0 ? signedWeight(script) : 0;
-  const ready = instance.priority + fileWeight + scriptBonus + bonusOf(others);
+  const base = instance.priority + offsetOf(conf, instance);
+  const ready = base + fileWeight + scriptBonus + bonusOf(others);
   return {
     readyPriorities: new Map([[instance.name, ready]]),
     fileWeight,

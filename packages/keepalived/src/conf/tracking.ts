@@ -1,3 +1,4 @@
+import { OFFSET_NAME } from './own-files.ts';
 import type { Place } from './remarks.ts';
 import { all, type Statement } from './statements.ts';
 import type { Values } from './values.ts';
@@ -37,7 +38,7 @@ export interface Check extends Weighted {
 export interface Tracker {
   readonly name: string;
   readonly place: Place;
-  /** As written. `checksInForce` has what keepalived makes of them. */
+  /** As written, without raftwall's offset. `checksInForce` has what keepalived makes of them. */
   readonly checks: readonly Check[];
   readonly trackFiles: readonly Weighted[];
   readonly trackScripts: readonly Weighted[];
@@ -102,7 +103,7 @@ export class Tracking {
     return {
       name,
       place: { file: block.file, line: block.line },
-      checks,
+      checks: checks.filter((it) => it.name !== OFFSET_NAME),
       trackFiles: checks.filter(({ kind }) => kind === 'file'),
       trackScripts: checks.filter(({ kind }) => kind === 'script'),
     };

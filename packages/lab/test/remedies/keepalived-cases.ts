@@ -1,3 +1,4 @@
+import { wholeConf } from '../../../cli/test/support/whole-conf.ts';
 import { CONFIG, KEEPALIVED } from './operator.ts';
 import type { RemedyCase } from './operators.ts';
 
@@ -11,12 +12,12 @@ const set: Edit = (text, line) => text.replace(new RegExp(`${line.split(' ')[0]}
 const weigh: Edit = (text, block, weight) =>
   text.replace(new RegExp(`(${block} \\w+ \\{[^}]*)weight .*`), `$1weight ${weight}`);
 
-/** `doctor` finds a mistake in keepalived.conf of fw3, and the operator edits the file. */
+/** `doctor` finds a mistake in keepalived.conf of fw3, which has raftwall's lines in itself, and the operator edits the file. */
 function edited(check: string, spoil: Edit, remedy: RegExp, fix: Edit): RemedyCase {
   return {
     name: `keepalived.${check}`,
     cause: ({ fw3 }) => {
-      fw3.write(KEEPALIVED, spoil(fw3.read(KEEPALIVED)));
+      fw3.write(KEEPALIVED, spoil(wholeConf(fw3.path(KEEPALIVED))));
       return fw3.finding(`keepalived.${check}`);
     },
     remedy,

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { wholeConf } from '../../../cli/test/support/whole-conf.ts';
 import { type Cluster, plan, type Traffic, waitFor } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { Machine, vipChanges } from './machine.ts';
@@ -154,15 +155,15 @@ it(
     const joined = fw2.read(KEEPALIVED);
     await repair('track-file-unused', [fw2], (it) => it.read(`${KEEPALIVED}.before-raftwall`));
     expect(fw2.read(KEEPALIVED)).toBe(joined);
-    await repair('fifo-unused', [fw2], () => joined.replace(/vrrp_notify_fifo.*/, ''));
+    const whole = (it) => wholeConf(it.path(KEEPALIVED));
+    await repair('fifo-unused', [fw2], (it) => whole(it).replace(/vrrp_notify_fifo.*/, ''));
     await repair('keepalived-outdated', [fw1], (it) =>
-      it.read(KEEPALIVED).replace(/vrrp_notify_priority.*/, ''),
+      whole(it).replace(/vrrp_notify_priority.*/, ''),
     );
     await repair('vrrp-priorities', pair, (it) =>
-      it
-        .read(KEEPALIVED)
-        .replace(/weight -?62/g, 'weight 20')
-        .replace(/priority \d+/, `priority ${it === fw1 ? 150 : 100}`),
+      whole(it)
+        .replace(/raftwall_offset weight.*/, '')
+        .replace(/weight -?62/g, 'weight 20'),
     );
     expect(moves).toEqual([]);
     fw1.write('uplink', '');
