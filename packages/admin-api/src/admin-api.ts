@@ -1,7 +1,8 @@
-import { setMaxListeners } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import { readFile, rm, stat } from 'node:fs/promises';
 import { BlockList, isIPv6 } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import type { AdminPort } from '@raftwall/replicator';
 import type { Registry } from 'prom-client';
 import { type Access, replaceTokens, type TokenAccess } from './access.ts';
@@ -52,11 +53,13 @@ export class AdminApi {
   readonly #share: LoopShare;
   readonly #stopping = new AbortController();
   readonly #apps: App[] = [];
+  #listen: AdminApiOptions['listen'];
   #socketInode: bigint | null = null;
   #tokenAccess: TokenAccess | null = null;
 
   constructor(options: AdminApiOptions, dependencies: AdminApiDependencies) {
     this.#options = options;
+    this.#listen = options.listen;
     this.#dependencies = dependencies;
     this.#share = dependencies.share ?? new LoopShare();
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
@@ -85,6 +88,25 @@ export class AdminApi {
   get port(): number | null {
     const address = this.#apps[1]?.server.address();
     return typeof address === 'object' && address !== null ? address.port : null;
+  }
+
+  /** Moves TCP to another address. Open connections stay. If it rejects, the API listens where it did before. */
+  async listenOn(listen: NonNullable<AdminApiOptions['listen']>): Promise<void> {
+    const [server, before] = [this.#apps[1]?.server, this.#listen];
+    if (server === undefined || before === null || isDeepStrictEqual(listen, before)) return;
+    this.#requireProtection(listen.host);
+    const open = async (address: typeof listen): Promise<void> => {
+      const fd = this.#dependencies.bind?.(address) ?? null;
+      await once(server.listen(fd === null ? address : { fd }), 'listening');
+    };
+    server.close();
+    try {
+      await open(listen);
+      this.#listen = listen;
+    } catch (error) {
+      await open(before);
+      throw error;
+    }
   }
 
   /** Reads certificate and key of TCP again, for connections from now on. Rejects and keeps the old ones when they are no good. */
@@ -128,9 +150,7 @@ export class AdminApi {
   async #startTcp(): Promise<void> {
     const { listen, tls, tokensFile } = this.#options;
     if (listen === null) return;
-    if ((tls === null || tokensFile === null) && !isLoopback(listen.host)) {
-      throw new UnprotectedListenError(listen.host);
-    }
+    this.#requireProtection(listen.host);
     if (tokensFile !== null) {
       this.#tokenAccess = {
         kind: 'tokens',
@@ -141,6 +161,12 @@ export class AdminApi {
     const app = await this.#build(this.#tokenAccess ?? { kind: 'anonymous' }, tls);
     const fd = this.#dependencies.bind?.(listen) ?? null;
     await app.listen({ ...listen, ...(fd !== null && { fd }) });
+  }
+
+  #requireProtection(host: string): void {
+    const { tls, tokensFile } = this.#options;
+    if ((tls === null || tokensFile === null) && !isLoopback(host))
+      throw new UnprotectedListenError(host);
   }
 
   async #build(access: Access, tls: ApiTlsOptions | null): Promise<App> {

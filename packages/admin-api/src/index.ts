@@ -7,6 +7,7 @@ export type { ApiLogger } from './logger.ts';
 export { ChartHistory } from './metrics/chart-history.ts';
 export { NodeRegistry } from './metrics/node-registry.ts';
 export type { AdminApiOptions } from './options.ts';
+export { listenNotReady } from './not-ready-socket.ts';
 export { RateLimit } from './rate-limit.ts';
 export { withoutSecrets } from './routes/config.ts';
 export type * from './timeline-port.ts';

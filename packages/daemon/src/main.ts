@@ -12,8 +12,10 @@ import { withSettingsCopy } from './config/settings-copy.ts';
 import type { OfflineCommand } from './offline/command.ts';
 import { repairCredentials } from './pki/credentials.ts';
 import { createDaemonProgram } from './program.ts';
-import { run, type StartNode } from './run.ts';
-import { EXIT, type ExitCode } from './runtime/exit-codes.ts';
+import { operatorText } from './runtime/failure-text.ts';
+import { hasRaftLog } from './config/machine-defaults.ts';
+import { type RunDependencies, run, type StartNode } from './run.ts';
+import { EXIT, type ExitCode, exitCodeOf } from './runtime/exit-codes.ts';
 import { isJournal, printProblem } from './runtime/journal.ts';
 import { markLease } from './runtime/lease-marker.ts';
 import { createLogger, type Logger } from './runtime/logger.ts';
@@ -107,9 +109,39 @@ async function runDaemon(configPath: string, startNode: StartNode): Promise<Exit
     const signals = { stopSignal: firstStopSignal(), onHangUp: hangUps() };
     const load = (): Promise<LoadedConfig> => readWithNamedFiles(file);
     const start: StartNode = (wanted, log) => startNode(wanted, log, file);
-    return await run(loaded, { logger, startNode: start, notifier, load, ...signals });
+    const dependencies = { logger, startNode: start, notifier, load, ...signals };
+    if (!isBlank(config)) return await run(loaded, dependencies);
+    const exitCode = await waitForCluster(file, dependencies);
+    if (exitCode !== null) return exitCode;
+    const member = await orPrintErrors(readForStart(file));
+    return member === null ? EXIT.config : await run(member, dependencies);
   } finally {
     notifier.close();
+  }
+}
+
+function isBlank({ peers, node }: DaemonConfig): boolean {
+  return Boolean(peers.secretFile) && !hasRaftLog(node.dataDir);
+}
+
+/** @returns Null when the node has a cluster. */
+async function waitForCluster(
+  file: string,
+  { logger, notifier, stopSignal }: RunDependencies,
+): Promise<ExitCode | null> {
+  const { ConflictError, Waiting } = await import('./membership/waiting.ts');
+  const stop = new AbortController();
+  void stopSignal.then(() => stop.abort());
+  const onWaiting = (text: string): Promise<void> => notifier.ready(text);
+  try {
+    await new Waiting(file, { logger, onWaiting, stop: stop.signal }).run();
+    return stop.signal.aborted ? EXIT.ok : null;
+  } catch (error) {
+    const isRefused = error instanceof ConflictError || error instanceof ConfigError;
+    const text = isRefused ? error.message : operatorText(error);
+    if (text === null) throw error;
+    logger.fatal(`The node could not start: ${text}`);
+    return isRefused ? EXIT.config : exitCodeOf(error);
   }
 }
 
@@ -136,14 +168,14 @@ async function orPrintErrors(loading: Promise<LoadedConfig>): Promise<LoadedConf
 
 /** @throws {ConfigError} If the configuration, or a certificate, key or tokens file that it names, cannot be used. */
 async function readWithNamedFiles(file: string): Promise<LoadedConfig> {
-  return await withNamedFiles(await offLoop('parseConfig', await readConfigText(file)));
+  return await withNamedFiles(await offLoop('parseConfig', await readConfigText(file), file));
 }
 
 /** As `readWithNamedFiles`, after rebuilding the files that can be rebuilt. */
 async function readForStart(file: string): Promise<LoadedConfig> {
   const { config, warnings } = await readConfigFile(file);
   const repairs: string[] = [];
-  await repairCredentials(config, (message) => repairs.push(message));
+  if (!isBlank(config)) await repairCredentials(config, (message) => repairs.push(message));
   try {
     return await withNamedFiles({ config, warnings: [...warnings, ...repairs] });
   } catch (error) {

@@ -1,4 +1,6 @@
 import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { settingsFile } from './setup/cluster-settings.ts';
 import type { AdminApiOptions } from '@raftwall/admin-api';
 import { FILTER_VALUES_MAX } from '@raftwall/netlink';
 import {
@@ -79,8 +81,12 @@ function turnDivisor({ vrrp }: DaemonConfig): number {
 }
 
 /** A joining member has no say before the log of the others has given it one. */
-function founders({ cluster, node }: DaemonConfig): Readonly<Record<string, string>> {
-  const listed = cluster.members.filter(({ id }) => !node.join || id !== node.id);
+function founders({ cluster, node, peers }: DaemonConfig): Readonly<Record<string, string>> {
+  // `init` and `up` start a cluster with one member, however many the file lists by now.
+  const beganAlone = Boolean(peers.secretFile) && existsSync(settingsFile(node.dataDir));
+  const listed = cluster.members.filter(({ id }) =>
+    id === node.id ? !node.join : node.join || !beganAlone,
+  );
   return Object.fromEntries(listed.map(({ id, address }) => [id, address.text]));
 }
 

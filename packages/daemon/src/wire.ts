@@ -7,6 +7,7 @@ import { ConfigDrift } from './health/config/config-drift.ts';
 import { JoinGate } from './health/members/join-gate.ts';
 import { bootOf } from './host/boot.ts';
 import { type Host, joinHost } from './host/host.ts';
+import { AddressChanges } from './membership/address-changes.ts';
 import { backupAddresses, segmentLogOptions } from './part-options.ts';
 import { ownAddresses, pkiOptions } from './pki/credentials.ts';
 import { NodeCertificates } from './pki/node-certificates.ts';
@@ -150,6 +151,8 @@ class WiredNode implements RunningNode {
       disk,
       operator,
     );
+    const addresses = new AddressChanges({ ...wiring, raft, tcp });
+    addresses.poll();
     host?.vrrp.follow(consensus);
     wiring.stops.push(async () => member.stop());
     const shared = new SharedState({ member, host, running: this.#running, logger: wiring.logger });
@@ -164,7 +167,7 @@ class WiredNode implements RunningNode {
     });
     wiring.stops.push(() => checkpointer.stop());
     await shared.awaitRestore();
-    await operator.serve({ tcp, shared, running: this.#running, master, drainStore });
+    await operator.serve({ tcp, shared, running: this.#running, master, drainStore, addresses });
     wiring.stops.push(async () => wiring.certificates.stop());
     await wiring.certificates.start();
     this.#leave = () => member.leave();
@@ -183,8 +186,15 @@ class WiredNode implements RunningNode {
 
   async reload(config: DaemonConfig = this.#running.file): Promise<void> {
     await this.#operator?.api?.reloadTokens(config.api.tokensFile);
+    await this.#operator?.enrollment?.reloadSecret();
     const before = this.#config;
-    await this.#running.reload(config);
+    try {
+      await this.#listenAs(config);
+      await this.#running.reload(config);
+    } catch (error) {
+      await this.#listenAs(before);
+      throw error;
+    }
     this.#wiring.timeline.noteReload(before);
     this.#shared?.sets.outdated.dismiss();
     this.#operator?.healthWatch?.announce('reload');
@@ -195,6 +205,12 @@ class WiredNode implements RunningNode {
   async abortStart(error: unknown): Promise<void> {
     this.#wiring.timeline.noteStop(error);
     await this.#stopParts();
+  }
+
+  async #listenAs({ node, api }: DaemonConfig): Promise<void> {
+    if (api.listen !== null)
+      await this.#operator?.api?.listenOn({ host: api.listen.host, port: api.listen.port });
+    await this.#tcp?.listenOn(node.listen.text);
   }
 
   async #stopParts(): Promise<void> {

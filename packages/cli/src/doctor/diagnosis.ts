@@ -94,7 +94,7 @@ async function readConfig(
     return { loaded: null, findings: [failed('config-invalid', 'raftwall', trouble)] };
   }
   try {
-    const loaded = await withSettingsCopy(parseConfig(text));
+    const loaded = await withSettingsCopy(parseConfig(text, file));
     return { loaded, findings: [ok('config.file', `${file} is valid`)] };
   } catch (cause) {
     if (!(cause instanceof ConfigError)) throw cause;

@@ -4,6 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import {
+  type ClusterSecrets,
   type ClusterSettings,
   certifiedAddresses,
   issueCa,
@@ -18,13 +19,6 @@ import { hasVip, type Machine, vrrpPath } from './machine.ts';
 import type { Plan } from './plan.ts';
 import type { Undo } from './undo.ts';
 import { distinctVips } from './vrrp-settings.ts';
-
-/** What a joining node receives from the cluster. */
-export interface ClusterSecrets {
-  readonly ca: string;
-  readonly caKey: string;
-  readonly apiTokens: string;
-}
 
 /** Creates the data directory with the keys, the certificates and the cluster's settings. Without `secrets` it makes a new CA. */
 export async function writeDataDirectory(

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { oneLine } from '@raftwall/admin-api/client';
 import {
   ask,
+  type ClusterSecrets,
   type Contact,
   certificatesIn,
   type Endpoint,
@@ -11,7 +12,6 @@ import {
   SetupRefusal,
 } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
-import type { ClusterSecrets } from './data-directory.ts';
 import { cleanToken } from './token-input.ts';
 import type { Undo } from './undo.ts';
 

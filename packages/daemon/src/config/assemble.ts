@@ -24,13 +24,15 @@ export function assemble(draft: DraftConfig): DaemonConfig {
   const { cluster, node, vrrp, ...rest } = draft as Complete<DraftConfig>;
   const timing = TIMING_PROFILES[cluster.timing];
   const listen = peerListen(draft);
-  if (listen === undefined) throw new TypeError('A valid configuration has a first member');
+  const { id } = node;
+  if (listen === undefined || id === null)
+    throw new TypeError('A valid configuration has a first member and an id');
   const virtualAddressPlacements = cluster.virtualAddresses;
   const virtualAddresses = bareAddresses(virtualAddressPlacements);
   return deepFreeze({
     ...rest,
     cluster: { ...cluster, timing, virtualAddresses, virtualAddressPlacements },
-    node: { ...node, listen },
+    node: { ...node, id, listen },
     vrrp: vrrp === null ? null : assembleVrrp(vrrp, virtualAddresses),
   });
 }

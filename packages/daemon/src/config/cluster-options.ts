@@ -79,7 +79,7 @@ const memberFields = {
 export const clusterFields = {
   name: required('Name of the cluster. Members refuse peers with another name.', identifier),
   members: required(
-    'The voting members at the first start of the cluster. Make later changes with `raftwall members`. A joining node lists at least one reachable member.',
+    'With `peers.secretFile`: all members. Otherwise the voting members at the first start of the cluster; make later changes with `raftwall members`. A joining node lists at least one reachable member.',
     list(mapping(memberFields), { min: 1, max: 64 }),
   ),
   timing: defaulted(

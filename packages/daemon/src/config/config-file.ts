@@ -3,6 +3,7 @@ import { checkAcrossKeys } from './cross-checks.ts';
 import { configFields } from './draft.ts';
 import { ConfigError, Faults, fileFault } from './fault.ts';
 import { mapping } from './field.ts';
+import { withMachineDefaults } from './machine-defaults.ts';
 import type { DaemonConfig } from './options.ts';
 import { readTextFile } from './text-file.ts';
 import { warningsOf } from './warnings.ts';
@@ -22,7 +23,7 @@ export interface LoadedConfig {
  * @throws {ConfigError} If the file cannot be read or has faults; all of them are named.
  */
 export async function readConfigFile(file: string): Promise<LoadedConfig> {
-  return parseConfig(await readConfigText(file));
+  return parseConfig(await readConfigText(file), file);
 }
 
 /** @throws {ConfigError} If the file cannot be read. */
@@ -36,14 +37,16 @@ export async function readConfigText(file: string): Promise<string> {
 }
 
 /**
- * Validates the text of a configuration.
+ * Validates the text of a configuration, with the keys that it leaves to this machine.
+ * @param file Where the text is from.
  * @throws {ConfigError} If it has faults; all of them are named.
  */
-export function parseConfig(text: string): LoadedConfig {
+export function parseConfig(text: string, file: string | null = null): LoadedConfig {
   if (text.length > FILE_BYTES_MAX) {
     throw fileFault('is too long', `at most ${FILE_BYTES_MAX} characters`);
   }
-  return validateConfig(readYaml(text));
+  const { value, locate } = readYaml(text);
+  return validateConfig({ value: withMachineDefaults(value, file), locate });
 }
 
 /** @throws {ConfigError} As `parseConfig`. */

@@ -2,6 +2,7 @@ import type { DraftConfig } from './draft.ts';
 import type { Faults, KeyPath } from './fault.ts';
 import { isLinkLocal, isLoopback, splitZone } from './ip.ts';
 import { collide, peerListen } from './listen-address.ts';
+import { idsOfThisMachine } from './machine-defaults.ts';
 import { type Endpoint, endpointOf } from './net-fields.ts';
 import { checkOwnPaths } from './own-paths.ts';
 import { reportRepeats } from './repeats.ts';
@@ -60,14 +61,22 @@ function checkMembers(draft: DraftConfig, faults: Faults): void {
   reportRepeats(addresses, (index) => all[index]!.key, faults);
 }
 
-function checkOwnName({ cluster, node }: DraftConfig, faults: Faults): void {
+function checkOwnName({ cluster, node, peers }: DraftConfig, faults: Faults): void {
   const ids = cluster?.members?.map((member) => member.id);
+  if (node?.id === null) {
+    const count = idsOfThisMachine(cluster?.members ?? []).length;
+    const cause = `this machine has the address of ${count > 1 ? 'several' : 'none'} of cluster.members`;
+    faults.add(['node', 'id'], `is missing, and ${cause}`, 'the id of this member');
+    return;
+  }
   if (ids === undefined || ids.includes(undefined) || node?.id === undefined) return;
-  if (node.join !== false || ids.includes(node.id)) return;
+  const mayBeUnlisted = node.join !== false && !peers?.secretFile;
+  if (mayBeUnlisted || ids.includes(node.id)) return;
+  const unlisted = peers?.secretFile ? '' : '; or node.join: true for a node that joins later';
   faults.add(
     ['node', 'id'],
     `is "${node.id}", which is not among cluster.members`,
-    `${ids.join(', ')}; or node.join: true for a node that joins later`,
+    ids.join(', ') + unlisted,
   );
 }
 
@@ -75,6 +84,11 @@ function checkPeers({ peers }: DraftConfig, faults: Faults): void {
   const { insecure, tls } = peers ?? {};
   if (insecure === undefined || tls === undefined) return;
   const allowed = 'either insecure: true or tls: { ca: FILE, cert: FILE, key: FILE }';
+  if (peers?.secretFile && (insecure || tls?.caKey === null)) {
+    const problem = insecure ? 'cannot be combined with insecure: true' : 'needs peers.tls.caKey';
+    faults.add(['peers', 'secretFile'], problem, 'secretFile without insecure and tls');
+    return;
+  }
   if (insecure && tls !== null) faults.add(['peers'], 'has both insecure: true and tls', allowed);
   if (!insecure && tls === null) {
     faults.add(['peers'], 'has neither insecure: true nor tls', allowed);

@@ -18,8 +18,8 @@ export const configFields = {
     'Settings of the cluster. Except for `members` and `pathChecks`, they must be equal on all members.',
     mapping(clusterFields),
   ),
-  node: required('Settings of this node.', mapping(nodeFields)),
-  peers: required('Links between the members: `insecure: true` or `tls`.', mapping(peersFields)),
+  node: defaulted('Settings of this node.', mapping(nodeFields), {}),
+  peers: required('Links between the members: `secretFile`, `tls` or `insecure: true`.', mapping(peersFields)),
   api: defaulted('The admin API.', mapping(apiFields), {}),
   vrrp: optional(
     'The connection to keepalived. Without this section, the Raft leader is the active node.',

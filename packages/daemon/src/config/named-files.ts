@@ -1,4 +1,8 @@
 import { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasRaftLog } from './machine-defaults.ts';
+import { localKeysName } from './state-names.ts';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
 import { ConfigError, type Fault } from './fault.ts';
@@ -20,11 +24,13 @@ export function readTokensText(file: string): Promise<string> {
  */
 export async function checkNamedFiles(config: DaemonConfig): Promise<void> {
   const { node, peers, api } = config;
+  // `raftwall up` has yet to create the files.
+  const isBeforeUp = peers.secretFile && !existsSync(join(node.dataDir, localKeysName)) && !hasRaftLog(node.dataDir);
   const faults = [
     ...(await occupiedPaths(config)),
-    ...(await peerFaults(peers.tls, node.id)),
+    ...(isBeforeUp ? [] : await peerFaults(peers.tls, node.id)),
     // Without a port the API uses neither.
-    ...(api.listen === null ? [] : await apiFaults(api)),
+    ...(isBeforeUp || api.listen === null ? [] : await apiFaults(api)),
   ];
   if (faults.length > 0) throw new ConfigError(faults);
 }

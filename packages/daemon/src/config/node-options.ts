@@ -43,6 +43,8 @@ export interface PeersOptions {
   readonly insecure: boolean;
   /** Null exactly when `insecure`. */
   readonly tls: TlsFiles | null;
+  /** With it, `cluster.members` describes the whole cluster, and `raftwall up` sets the node up. */
+  readonly secretFile?: string | null;
 }
 
 /** How detailed the log is. */
@@ -67,7 +69,10 @@ const raftLogFields = {
 
 /** Keys of `node`. */
 export const nodeFields = {
-  id: required('Member id of this node.', identifier),
+  id: optional(
+    'Member id of this node. Default: the one in `cluster.members` whose address this machine has. `raftwall up` stores it. Without `up`, set it, because a link without a carrier has no address.',
+    identifier,
+  ),
   dataDir: defaulted(
     'Directory for the Raft log, the vote and the table. No other program may write to it.',
     // The files below it must fit into PATH_MAX too.
@@ -108,7 +113,7 @@ const tlsFields = {
   ),
 };
 
-/** Keys of `peers`; exactly one of them counts. */
+/** Keys of `peers`. */
 export const peersFields = {
   insecure: defaulted(
     'Use plain TCP between members, without encryption or authentication. Cannot be combined with `tls`.',
@@ -116,6 +121,10 @@ export const peersFields = {
     false,
   ),
   tls: optional('Mutual TLS between members.', mapping(tlsFields)),
+  secretFile: optional(
+    "The cluster's secret for [`raftwall up`](../operations/as-code.md). With this key, `peers.tls`, `api.tls` and `api.tokensFile` default to the files in `node.dataDir`.",
+    absolutePath(),
+  ),
 };
 
 /** Keys of `log`. */

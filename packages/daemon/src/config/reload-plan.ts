@@ -16,7 +16,7 @@ export function planReload(running: DaemonConfig, wanted: DaemonConfig): ReloadP
     ...it,
     backupAddresses: wanted.cluster.members.find(({ id }) => id === it.id)?.backupAddresses ?? [],
   }));
-  const config: DaemonConfig = {
+  const reloaded: DaemonConfig = {
     ...running,
     cluster: { ...cluster, members },
     log: { ...running.log, level: wanted.log.level },
@@ -26,10 +26,27 @@ export function planReload(running: DaemonConfig, wanted: DaemonConfig): ReloadP
     // Only a restart turns authentication on or off.
     api: { ...api, tokensFile: api.tokensFile && (wanted.api.tokensFile ?? api.tokensFile) },
   };
+  const config = wanted.peers.secretFile ? withAddressesOf(wanted, reloaded) : reloaded;
   return {
     config,
     applied: changedKeys(running, config),
     needRestart: changedKeys(config, wanted),
+  };
+}
+
+/** A restart for new addresses would move the VIPs, just when the other firewalls may be cut off. */
+function withAddressesOf(wanted: DaemonConfig, config: DaemonConfig): DaemonConfig {
+  const { cluster, node, peers, api } = config;
+  if (wanted.node.id !== node.id || !peers.tls?.caKey) return config;
+  const isProtected = api.tls !== null && api.tokensFile !== null;
+  const canMoveApi = isProtected && api.listen !== null && wanted.api.listen !== null;
+  return {
+    ...config,
+    cluster: { ...cluster, members: wanted.cluster.members },
+    // `join` counts only at the first start.
+    node: { ...node, listen: wanted.node.listen, join: wanted.node.join },
+    peers: { ...peers, secretFile: wanted.peers.secretFile ?? null },
+    api: canMoveApi ? { ...api, listen: wanted.api.listen } : api,
   };
 }
 

@@ -1,6 +1,8 @@
 import { validateConfig } from './config-file.ts';
+import { valueAt, withValue } from './document-keys.ts';
 import { ConfigError, Faults } from './fault.ts';
 import { describe, isMapping } from './field.ts';
+import { withMachineDefaults } from './machine-defaults.ts';
 import type { DaemonConfig } from './options.ts';
 import { changedKeys } from './reload-plan.ts';
 import {
@@ -8,9 +10,7 @@ import {
   type Sections,
   sectionNames,
   sectionsOf,
-  valueAt,
   withSections,
-  withValue,
 } from './settings.ts';
 import { writtenConfig } from './written-config.ts';
 import { readYaml } from './yaml-document.ts';
@@ -32,8 +32,10 @@ export function parseSettingsFile(text: string, running: DaemonConfig): Settings
   const value = nested(document.value);
   const otherKeys = (config: DaemonConfig): string[] =>
     changedKeys(running, config).filter((key) => !isInSections(key, sectionNames));
-  if (['node', 'peers', 'cluster.name'].every((key) => valueAt(value, key) !== undefined)) {
-    const { config } = validateConfig({ value: unhidden(value, writtenConfig(running)), locate });
+  const has = (key: string): boolean => valueAt(value, key) !== undefined;
+  if (has('peers') && has('cluster.name') && (has('node') || has('cluster.members'))) {
+    const whole = withMachineDefaults(unhidden(value, writtenConfig(running)), null);
+    const { config } = validateConfig({ value: whole, locate });
     return { sections: sectionsOf(config), ignoredKeys: otherKeys(config) };
   }
   const faults = new Faults(locate);
@@ -85,6 +87,16 @@ function nested(document: unknown): unknown {
 
 function merged(earlier: unknown, value: unknown): unknown {
   return isMapping(earlier) && isMapping(value) ? { ...earlier, ...value } : value;
+}
+
+/**
+ * The configuration that a daemon has reported through its API.
+ * @param file It provides the values that the API hides.
+ * @throws {ConfigError} If the daemon is a later release with other keys.
+ */
+export function reportedConfig(reported: unknown, file: DaemonConfig): DaemonConfig {
+  const value = unhidden(reported, writtenConfig(file));
+  return validateConfig({ value, locate: () => null }).config;
 }
 
 /** `raftwall config` prints `(hidden)` for secrets, which are no cluster settings. */

@@ -1,6 +1,6 @@
 import { type LoadedConfig, validateConfig } from './config-file.ts';
+import { valueAt, withValue } from './document-keys.ts';
 import type { Locate } from './fault.ts';
-import { isMapping } from './field.ts';
 import { groupOfAddress } from './group-addresses.ts';
 import type { DaemonConfig } from './options.ts';
 import { writtenConfig } from './written-config.ts';
@@ -30,26 +30,6 @@ const fileOnlyKey = 'replication.asymmetric';
 
 export function isInSections(key: string, names: readonly string[]): boolean {
   return key !== fileOnlyKey && names.some((name) => `${key}.`.startsWith(`${name}.`));
-}
-
-/** Keys match in any letter case. */
-export function valueAt(document: unknown, key: string): unknown {
-  return key.split('.').reduce((value, name) => {
-    const entries = isMapping(value) ? Object.entries(value) : [];
-    return entries.find(([it]) => it.toLowerCase() === name.toLowerCase())?.[1];
-  }, document);
-}
-
-/** A copy of the document with another value at a key. null removes the key. */
-export function withValue(document: unknown, key: string, value: unknown): unknown {
-  if (document != null && !isMapping(document)) return document;
-  const [name = '', ...rest] = key.split('.');
-  const inner =
-    rest.length === 0 ? value : withValue(valueAt(document, name), rest.join('.'), value);
-  const others = Object.entries(document ?? {}).filter(
-    ([it]) => it.toLowerCase() !== name.toLowerCase(),
-  );
-  return Object.fromEntries(inner == null ? others : [...others, [name, inner]]);
 }
 
 /** A document with other values at some keys. */

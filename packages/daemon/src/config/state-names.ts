@@ -11,6 +11,8 @@ export const drainMarkerName = 'drained';
 export const abortMarkerName = 'trial-aborted';
 export const joinMarkerName = 'joining';
 export const liveMarkerName = 'live';
+export const localKeysName = 'local.yaml';
+export const logName = 'log';
 
 /** The second file, which repairs damage to the first. */
 export function copyOf(file: string): string {
@@ -27,7 +29,7 @@ export const sideFileNames: readonly string[] = [
 
 /** What a daemon keeps in its data directory; what else is there, such as the track file, is none of ours. */
 export const stateNames: readonly string[] = [
-  'log',
+  logName,
   'table',
   'snapshots',
   'peers.json',
@@ -40,12 +42,13 @@ export const stateNames: readonly string[] = [
   eventsName,
   takeoversName,
   ballastName,
+  localKeysName,
 ];
 
 /** A data directory that has none of these counts as empty. */
 export const memberStateNames: readonly string[] = stateNames.filter(
   (name) =>
-    !sideFileNames.includes(name) && ![eventsName, takeoversName, ballastName].includes(name),
+    !sideFileNames.includes(name) && ![eventsName, takeoversName, ballastName, localKeysName].includes(name),
 );
 
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */

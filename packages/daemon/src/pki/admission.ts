@@ -14,15 +14,19 @@ import {
 import {
   type Applicant,
   ask,
+  type ClusterSecrets,
   type Exchanges,
+  type MemberNode,
   type Offer,
   SetupRefusal,
 } from '../setup/exchange.ts';
+import { contactBySecret, listedAddress } from '../setup/formation.ts';
 import { hashOf, idOf } from '../setup/join-token.ts';
 import type { ApiTokenFile } from './api-token-file.ts';
 import { contactOf, type EnrollmentContext } from './context.ts';
 import type { JoinTokens } from './join-tokens.ts';
 import { oneAtATime } from './one-at-a-time.ts';
+import { conflictOf, replacementObstacle } from './replacement.ts';
 
 const badTokenLimit = { requestsPerSecondMax: 0.1, requestBurstMax: 5 };
 /** Leadership may move during a change. */
@@ -30,7 +34,7 @@ const changeTriesMax = 5;
 const promotionTriesMax = 20;
 const retryMs = 500;
 
-/** Creates join tokens, and adds the nodes that present one. */
+/** Creates join tokens, and adds the nodes that present one or have proved the secret. */
 export class Admission {
   readonly #context: EnrollmentContext;
   readonly #tokens: JoinTokens;
@@ -38,6 +42,7 @@ export class Admission {
   readonly #refusals: LimitedLog;
   readonly #badTokens = new RateLimit(badTokenLimit, () => performance.now());
   readonly #inTurn = oneAtATime();
+  readonly #startedMs = performance.now();
 
   constructor(context: EnrollmentContext, tokens: JoinTokens, apiFile: ApiTokenFile) {
     this.#context = context;
@@ -66,11 +71,11 @@ export class Admission {
   }
 
   enroll(request: Exchanges['enroll'][0], ip: string): Promise<Exchanges['enroll'][1]> {
-    const { files, logger } = this.#context;
+    const { logger } = this.#context;
     const { token, id, address, receipt } = request;
     return this.#inTurn(async () => {
       await this.#check(request, ip);
-      const [ca, caKey] = [await readFile(files.ca, 'utf8'), await readFile(files.caKey, 'utf8')];
+      const secrets = await this.#secrets();
       await this.#tokens.use(token, id, receipt);
       try {
         await this.#remove(id);
@@ -81,8 +86,69 @@ export class Admission {
       }
       await this.#tokens.noteAdded(receipt);
       logger.info({ audit: auditOf(request, ip) }, `Accepted a join token: ${id} is a learner`);
-      return { ca, caKey, apiTokens: this.#apiFile.text };
+      return secrets;
     });
+  }
+
+  /** For a node that has proved the secret. */
+  async hello({ id, address }: Exchanges['hello'][0]): Promise<MemberNode> {
+    const status = this.#context.node.status();
+    return {
+      kind: 'member',
+      id: status.node,
+      hasQuorum: status.quorum,
+      knowsId: status.members.some((it) => it.id === id),
+      conflict: this.#conflictOf(id, address),
+      settings: await this.#settings(),
+    };
+  }
+
+  /** Adds a node that has proved `key`. It takes the place of a lost member with its id. */
+  admit(request: Exchanges['admit'][0], key: Buffer, ip: string): Promise<Exchanges['admit'][1]> {
+    const { node, logger } = this.#context;
+    const { id, address, isOnlyMember } = request;
+    return this.#inTurn(async () => {
+      requireValid(request);
+      await this.#requireBlankAtAddress(request, key);
+      const secrets = await this.#secrets();
+      const status = node.status();
+      const facts = { isOnlyMember, uptimeMs: performance.now() - this.#startedMs };
+      const refusal = this.#conflictOf(id, address) ?? replacementObstacle(status, id, facts);
+      if (refusal !== null) throw new SetupRefusal(refusal);
+      if (status.quorum) await this.#remove(id);
+      else await node.changeMembers({ kind: 'remove', id, force: true });
+      await this.#change({ kind: 'add', id, address });
+      const isReplaced = status.members.some((it) => it.id === id);
+      const outcome = isReplaced ? 'replaces the member with that id' : 'is a learner';
+      logger.info({ audit: { ip, id, address } }, `Accepted the secret: ${id} ${outcome}`);
+      return { ...secrets, settings: await this.#settings() };
+    });
+  }
+
+  #conflictOf(id: string, address: string): string | null {
+    const { config, node } = this.#context;
+    const claim = { id, address, listedAddress: listedAddress(config(), id)?.text };
+    return conflictOf(node.status(), claim);
+  }
+
+  /** If the applicant answers at the member's address, then the old member does not. */
+  async #requireBlankAtAddress(request: Exchanges['admit'][0], key: Buffer): Promise<void> {
+    const { id, address, runId } = request;
+    const config = this.#context.config();
+    const contact = contactBySecret(config, { id, address: parseEndpoint(address, 0)! }, key);
+    const own = { id: config.node.id, address: config.node.listen.text };
+    const found = await ask(contact, 'hello', own).catch((error: unknown) => {
+      const cause = messageOf(error);
+      throw new SetupRefusal(`${own.id} cannot connect to ${address}: ${cause}. Check the rules.`);
+    });
+    if (found.kind !== 'blank' || found.runId !== runId)
+      throw new SetupRefusal(`Another node answers at ${address}.`);
+  }
+
+  async #secrets(): Promise<ClusterSecrets> {
+    const { files } = this.#context;
+    const [ca, caKey] = [await readFile(files.ca, 'utf8'), await readFile(files.caKey, 'utf8')];
+    return { ca, caKey, apiTokens: this.#apiFile.text };
   }
 
   /** A used token is not enough for this: it may be in a shell's history. */
@@ -146,9 +212,7 @@ export class Admission {
       );
       throw new SetupRefusal(text);
     }
-    if (!/^[A-Za-z0-9][\w.-]{0,62}$/.test(id) || parseEndpoint(address, 0)?.text !== address) {
-      throw new SetupRefusal('The id or the address is not valid.');
-    }
+    requireValid(applicant);
     for (const member of this.#context.node.status().members) {
       // A join that was killed leaves such a learner.
       const isLeftover = member.id === id && member.role === 'learner' && !member.reachable;
@@ -182,6 +246,11 @@ export class Admission {
       }
     }
   }
+}
+
+function requireValid({ id, address }: Omit<Applicant, 'token'>): void {
+  if (!/^[A-Za-z0-9][\w.-]{0,62}$/.test(id) || parseEndpoint(address, 0)?.text !== address)
+    throw new SetupRefusal('The id or the address is not valid.');
 }
 
 function auditOf({ token, id, address }: Applicant, ip: string): object {

@@ -6,6 +6,7 @@ import {
   type ApiTokenView,
   type JoinToken,
   type JoinTokenView,
+  LimitedLog,
   RateLimit,
   type TokenCreator,
   type TokenPort,
@@ -13,9 +14,11 @@ import {
 import { isCertificateOf } from 'raft-ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { readSettings } from '../setup/cluster-settings.ts';
-import { type Applicant, readLine, SetupRefusal } from '../setup/exchange.ts';
+import { type Applicant, type Received, SetupRefusal, serveRequest } from '../setup/exchange.ts';
 import { Admission } from './admission.ts';
 import { ApiTokens } from './api-tokens.ts';
+import { ClusterSecret } from './cluster-secret.ts';
+import { Turn } from './turn.ts';
 import type { EnrollmentContext } from './context.ts';
 import { JoinTokens } from './join-tokens.ts';
 import { importJoinTokens } from './older-join-tokens.ts';
@@ -23,8 +26,6 @@ import { newTokenParts, type TokenParts } from './token-parts.ts';
 
 const connectionsMax = 16;
 const connectionLimit = { requestsPerSecondMax: 2, requestBurstMax: 30 };
-const requestBytesMax = 4096;
-const requestTimeoutMs = 5_000;
 
 /** Serves the setup protocol on the member port, and the API's token routes. */
 export class Enrollment implements TokenPort {
@@ -33,6 +34,9 @@ export class Enrollment implements TokenPort {
   readonly #joinTokens: JoinTokens;
   readonly #admission: Admission;
   readonly #apiTokens: ApiTokens;
+  readonly #secret: ClusterSecret;
+  readonly #refusals: LimitedLog;
+  readonly #turn = new Turn();
   readonly #rate = new RateLimit(connectionLimit, () => performance.now());
   #connections = 0;
 
@@ -42,6 +46,8 @@ export class Enrollment implements TokenPort {
     this.#joinTokens = new JoinTokens(context, this.#parts);
     this.#admission = new Admission(context, this.#joinTokens, this.#parts.apiFile);
     this.#apiTokens = new ApiTokens(context, this.#parts);
+    this.#secret = new ClusterSecret(context, this.#parts.store);
+    this.#refusals = new LimitedLog('refused secrets', context.logger);
   }
 
   /** Reads the stored tokens. Call it first. */
@@ -50,6 +56,12 @@ export class Enrollment implements TokenPort {
     await store.load();
     await apiFile.update(true);
     await importJoinTokens(this.#context.config().node, store, apiFile.adminIds());
+    await this.reloadSecret();
+  }
+
+  /** Ends the old secret on all members, if `raftwall up` has stored a new one. */
+  async reloadSecret(): Promise<void> {
+    await this.#secret.recordChange();
     this.poll();
   }
 
@@ -99,29 +111,20 @@ export class Enrollment implements TokenPort {
 
   /** Answers the one request of a connection, whose client may be anyone. Never rejects. */
   async serve(socket: TLSSocket): Promise<void> {
-    const timer = setTimeout(() => socket.destroy(), requestTimeoutMs);
-    const line = readLine(socket, requestBytesMax).finally(() => clearTimeout(timer));
     const ip = socket.remoteAddress ?? '';
     const isMember = this.#isMember(socket);
+    const served = serveRequest(socket, async (received) => {
+      if (isMember || this.#rate.take(ip)) return await this.#answer(received, ip, socket);
+      throw new SetupRefusal(`Too many requests from ${ip}. Wait a minute.`);
+    });
     this.#connections += 1;
     if (this.#connections > connectionsMax && !isMember) socket.destroy();
-    const reply = await line
-      .then(async (text) => {
-        if (isMember || this.#rate.take(ip))
-          return { answer: await this.#answer(text, ip, socket) };
-        throw new SetupRefusal(`Too many requests from ${ip}. Wait a minute.`);
-      })
-      .catch((error: unknown) => ({ refusal: messageOf(error) }));
+    await served;
     this.#connections -= 1;
-    if (!socket.destroyed) socket.end(`${JSON.stringify(reply)}\n`, () => socket.destroy());
   }
 
-  async #answer(line: string, ip: string, socket: TLSSocket): Promise<unknown> {
-    const { kind, request } = JSON.parse(line);
-    const text = (field: string): string => {
-      if (typeof request?.[field] === 'string') return request[field];
-      throw new SetupRefusal(`The request has no ${field}.`);
-    };
+  async #answer(received: Received, ip: string, socket: TLSSocket): Promise<unknown> {
+    const { kind, request, text } = received;
     const applicant = (): Applicant => {
       return { token: text('token'), id: text('id'), address: text('address') };
     };
@@ -131,15 +134,37 @@ export class Enrollment implements TokenPort {
     if (kind === 'enroll') {
       return await this.#admission.enroll({ ...applicant(), receipt: text('receipt') }, ip);
     }
+    if (kind === 'hello' || kind === 'admit') return await this.#answerBySecret(received, ip);
     this.#requireMember(socket);
     if (kind === 'settings') return await readSettings(this.#context.config());
     if (kind === 'hasApiToken') return this.#apiTokens.has(text('name'));
     if (kind === 'apiToken')
       return await this.#apiTokens.receive(request, () => this.#requireMember(socket));
-    if (kind !== 'change') throw new SetupRefusal('This version does not know the request.');
+    if (kind === 'turn') return this.#turn.request(text('id'), request.isWanted === true);
+    if (kind !== 'change' && kind !== 'move')
+      throw new SetupRefusal('This version does not know the request.');
     this.#context.logger.info({ audit: { ip, body: request } }, 'Change requested by a member');
-    await this.#context.node.changeMembers(request);
+    if (kind === 'move') await this.#context.moveMember(text('id'), text('address'));
+    else await this.#context.node.changeMembers(request);
     return null;
+  }
+
+  async #answerBySecret(received: Received, ip: string): Promise<unknown> {
+    const { kind, request, text } = received;
+    const claim = { id: text('id'), address: text('address') };
+    try {
+      received.requireKey(await this.#secret.key());
+    } catch (error) {
+      const audit = { ip, id: claim.id.slice(0, 63) };
+      this.#refusals.write('warn', ip, { audit }, `Refused a join: ${messageOf(error)}`);
+      throw error;
+    }
+    if (kind === 'hello') return await this.#admission.hello(claim);
+    // This member may have been down when the secret was changed.
+    if (this.#context.node.status().quorum) await this.#parts.sync.catchUp('It will try again.');
+    const key = await this.#secret.key();
+    const facts = { runId: text('runId'), isOnlyMember: request.isOnlyMember === true };
+    return await this.#admission.admit({ ...claim, ...facts }, key, ip);
   }
 
   #requireMember(socket: TLSSocket): void {

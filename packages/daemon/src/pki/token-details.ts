@@ -20,6 +20,8 @@ export interface JoinDetails {
   readonly createdBy: string | null;
   /** It is valid only while the API tokens with these ids are admin tokens. */
   readonly creators: readonly string[];
+  /** Only in the one record that names the cluster's present secret. */
+  readonly secretId?: string;
   readonly use: {
     readonly id: string;
     readonly receiptHash: string;

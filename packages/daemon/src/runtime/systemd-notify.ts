@@ -37,7 +37,7 @@ export class SystemdNotifier {
   /** The service is up: READY=1, and from now on WATCHDOG=1 twice in each interval that systemd allows. */
   async ready(status: string): Promise<void> {
     await this.#send(`READY=1\nSTATUS=${oneLine(status)}`);
-    if (this.#watchdogMs === null || this.#socket === null) return;
+    if (this.#watchdogMs === null || this.#socket === null || this.#watchdog !== null) return;
     this.#watchdog = setInterval(() => void this.#send('WATCHDOG=1'), this.#watchdogMs / 2);
     this.#watchdog.unref();
   }

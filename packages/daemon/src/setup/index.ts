@@ -1,4 +1,4 @@
-/** What `raftwall init`, `join`, `nat-rules` and `doctor` share with the daemon. Nothing native is loaded. */
+/** What `raftwall up`, `init`, `join`, `nat-rules` and `doctor` share with the daemon. Nothing native is loaded. */
 export {
   fastFailover,
   KeepalivedProcess,
@@ -32,7 +32,10 @@ export {
   settingsFile,
   sharedSections,
 } from './cluster-settings.ts';
-export { ask, type Contact, type Offer, SetupRefusal } from './exchange.ts';
+export { ask, type ClusterSecrets, type Contact, type Offer, SetupRefusal, WrongSecretError } from './exchange.ts';
+export { askListedNodes, blankNodeOf, type Course, contactBySecret, courseOf, listedAddress, NO_CLUSTER_YET, placeOf } from './formation.ts';
+export { type LocalKeys, localKeysFile, localKeysOf, localKeysText } from './local-keys.ts';
+export { deriveKey, newSecretMarker, readSecretKey, secretKeyFile } from './secret.ts';
 export { JOIN_CHECK_FAILED } from './join-checks.ts';
 export { hashOf, idOf, parseJoinToken } from './join-token.ts';
 export { openssl } from './openssl.ts';

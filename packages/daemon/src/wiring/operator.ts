@@ -24,6 +24,7 @@ import type { Host } from '../host/host.ts';
 import { isAlive } from '../kernel/host-probe.ts';
 import { NftSessionCounter } from '../kernel/session-counter.ts';
 import { UdpProbe, udpProbeDefaults } from '../kernel/udp-probe.ts';
+import type { AddressChanges } from '../membership/address-changes.ts';
 import { BugReport } from '../operator/bug-report.ts';
 import { Trial } from '../operator/trial.ts';
 import { adminApiOptions, adminOptions, moverOf } from '../part-options.ts';
@@ -41,6 +42,7 @@ interface ClusterParts {
   readonly running: RunningConfig;
   readonly master: MasterStore;
   readonly drainStore: DrainStore;
+  readonly addresses: AddressChanges;
 }
 
 /** What serves the operator: the health checks, the API and enrollment. The parts are null until `serve` has built them. */
@@ -84,7 +86,7 @@ export class OperatorParts {
       const files = [tls.cert, tls.key, ...(tls.ca === null ? [] : [tls.ca])];
       await certificates.add('the API', files, () => api.reloadTls());
     }
-    this.enrollment = await this.#openEnrollment(node, member);
+    this.enrollment = await this.#openEnrollment(node, cluster.addresses);
     const { registry } = metrics;
     const charts = new ChartHistory(registry, () => this.healthWatch?.status ?? null);
     stops.push(async () => charts.stop());
@@ -159,7 +161,7 @@ export class OperatorParts {
     });
   }
 
-  #makeAdmin({ tcp, shared, running, master, drainStore }: ClusterParts, share: LoopShare): Admin {
+  #makeAdmin({ tcp, shared, running, master, drainStore, addresses }: ClusterParts, share: LoopShare): Admin {
     const { certificates, config, joinGate, logger, moveBars, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
     const probe: FlowProbe = {
@@ -218,6 +220,7 @@ export class OperatorParts {
           void joinGate.check(watch.status, comparison, admin.board.reportOf(node.id)?.problems);
         if (watch.status) this.#trial?.poll(watch.status);
         this.enrollment?.poll();
+        addresses.poll();
         if (watch.status) admin.drainTerm.check(watch.status);
         admin.checkMoves();
       },
@@ -232,13 +235,14 @@ export class OperatorParts {
     return admin;
   }
 
-  async #openEnrollment(node: Admin, member: Member): Promise<Enrollment | null> {
+  async #openEnrollment(node: Admin, addresses: AddressChanges): Promise<Enrollment | null> {
     const { config, logger } = this.#wiring;
     const files = pkiOptions(config())?.files;
     if (files === undefined) return null;
     const enrollment = new Enrollment({
-      ...{ node, files, tokenLog: new TokenLog(member), logger },
+      ...{ node, files, tokenLog: new TokenLog(this.#member), logger },
       config,
+      moveMember: (id, address) => addresses.move(id, address),
       setApiTokens: (tokens) => this.api?.setTokens(tokens),
     });
     await enrollment.open();

@@ -16,6 +16,8 @@ export interface MembershipChange {
   readonly remove?: readonly NodeId[];
   /** Members that leave, each with the learner that becomes a voter in its place. */
   readonly replace?: Readonly<Record<NodeId, NodeId>>;
+  /** Members that keep their role and their data, and get another address: ids to `host:port`. */
+  readonly move?: Readonly<Record<NodeId, string>>;
 }
 
 /**
@@ -42,12 +44,14 @@ interface PlainChange {
   readonly added: Readonly<Record<NodeId, string>>;
   readonly promoted: readonly NodeId[];
   readonly removed: readonly NodeId[];
+  readonly moved: Readonly<Record<NodeId, string>>;
 }
 
 function plainChange(change: MembershipChange): PlainChange {
-  const { add = {}, promote = [], remove = [], replace = {} } = change;
+  const { add = {}, promote = [], remove = [], replace = {}, move = {} } = change;
   return {
     added: add,
+    moved: move,
     promoted: [...promote, ...Object.values(replace)],
     removed: [...remove, ...Object.keys(replace)],
   };
@@ -70,14 +74,15 @@ function withoutFormer(config: ClusterConfig): ClusterConfig {
 
 /** What is wrong with the change in this configuration, or null. */
 function problemOf(config: ClusterConfig, change: PlainChange): string | null {
-  const { added, promoted, removed } = change;
+  const { added, promoted, removed, moved } = change;
   const members = membersOf(config);
-  const named = [...Object.keys(added), ...promoted, ...removed];
+  const addressed = [...Object.entries(added), ...Object.entries(moved)];
+  const named = [...addressed.map(([id]) => id), ...promoted, ...removed];
   const twice = named.find((id, i) => named.indexOf(id) !== i);
   const known = Object.keys(added).find((id) => members.includes(id));
-  const unaddressed = Object.entries(added).find(([id, address]) => id === '' || address === '');
+  const unaddressed = addressed.find(([id, address]) => id === '' || address === '');
   const unlearned = promoted.find((id) => !config.learners.includes(id));
-  const unknown = removed.find((id) => !members.includes(id));
+  const unknown = [...removed, ...Object.keys(moved)].find((id) => !members.includes(id));
   if (named.length === 0) return 'nothing would change';
   if (twice !== undefined) return `${twice} is named twice`;
   if (known !== undefined) return `${known} is a member already`;
@@ -90,14 +95,14 @@ function problemOf(config: ClusterConfig, change: PlainChange): string | null {
 
 /** The configuration to append at `index`: joint whenever the voters change (Raft paper, section 6), else the new one itself. */
 function changedConfig(config: ClusterConfig, change: PlainChange, index: Index): ClusterConfig {
-  const { added, promoted, removed } = change;
+  const { added, promoted, removed, moved } = change;
   const stays = (id: NodeId): boolean => !removed.includes(id);
   const voters = [...config.voters.filter(stays), ...promoted];
   const remaining = config.learners.filter((id) => stays(id) && !promoted.includes(id));
   const learners = [...remaining, ...Object.keys(added)];
   const isJoint = promoted.length > 0 || voters.length !== config.voters.length;
   const votersOutgoing = isJoint ? config.voters : [];
-  const addresses = { ...config.addresses, ...added };
+  const addresses = { ...config.addresses, ...added, ...moved };
   const joining = Object.fromEntries(Object.keys(added).map((id) => [id, index]));
   const joinedAt = { ...config.joinedAt, ...joining };
   const learnersNext: readonly NodeId[] = [];

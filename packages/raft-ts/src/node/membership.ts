@@ -42,7 +42,7 @@ export class Membership {
 
   /** See `RaftNode.changeMembership`. */
   change(change: MembershipChange, ifConfigId: Index | null): Promise<ClusterConfig> {
-    for (const [id, address] of Object.entries(change.add ?? {})) {
+    for (const [id, address] of Object.entries({ ...change.add, ...change.move })) {
       if (isMemberAddress(address)) continue;
       return Promise.reject(new InvalidOptionError(`address of ${id}`, 'host:port', address));
     }

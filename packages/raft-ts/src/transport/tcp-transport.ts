@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import type net from 'node:net';
 import type { Message, SnapshotMessage } from '../core/message.ts';
 import type { Index, NodeId } from '../core/types.ts';
@@ -101,6 +102,10 @@ export class TcpTransport implements Transport {
   /** By member: the backup addresses that it has sent, which count before those that were set here. */
   readonly #announced = new Map<NodeId, readonly string[]>();
   #backups: ReadonlyMap<NodeId, readonly string[]> = new Map();
+  /** By member: an address that the configuration does not have yet. */
+  #newAddresses: ReadonlyMap<NodeId, string> = new Map();
+  /** `host:port`. */
+  #listenAddress: string;
   #memberHosts: ReadonlySet<string> = new Set();
   #listeners: BackupListeners | null = null;
   #probing: NodeJS.Timeout | undefined;
@@ -121,6 +126,7 @@ export class TcpTransport implements Transport {
   constructor(options: TcpTransportOptions, dependencies: TcpTransportDependencies) {
     this.#options = resolveTransportOptions(options);
     this.#dependencies = dependencies;
+    this.#listenAddress = this.#options.listen;
     this.#generation = this.#options.clusterGeneration;
     this.#registry = new PeerRegistry(this.#options.peersFile);
     this.#gate = new Gate({ isMember: (peer) => this.#members.has(peer) });
@@ -160,7 +166,8 @@ export class TcpTransport implements Transport {
       this.#sockets.add(socket);
       socket.once('close', () => this.#sockets.delete(socket));
     });
-    await listen(server, this.#options, this.#dependencies);
+    server.maxConnections = this.#options.limits.connectionsMax;
+    await listen(server, this.#listenAddress, this.#dependencies);
     server.on('error', (error) => this.#dependencies.onError?.(error));
     this.#server = server;
     this.#raftServer = raftServer;
@@ -243,6 +250,51 @@ export class TcpTransport implements Transport {
     for (const { routes } of this.#links.values()) routes.announce();
   }
 
+  /**
+   * The addresses to which members are moving, until the configuration has them. Each counts as that member's first backup address.
+   * So the members find each other, and can commit the move, even if the old addresses are gone.
+   *
+   * @throws {InvalidOptionError} If one is not `host:port`.
+   */
+  setNewAddresses(addresses: ReadonlyMap<NodeId, string>): void {
+    for (const [id, address] of addresses) {
+      if (!isMemberAddress(address))
+        throw new InvalidOptionError(`new address of ${id}`, 'host:port', address);
+    }
+    this.#newAddresses = addresses;
+    this.#updateBackups();
+    for (const { routes } of this.#links.values()) routes.announce();
+  }
+
+  /**
+   * Listens on another address instead of the present one. Open connections stay.
+   *
+   * @throws {ListenError} If it cannot. It then listens where it did before.
+   */
+  async listenOn(address: string): Promise<void> {
+    const server = this.#server;
+    if (server === null || address === this.#listenAddress) return;
+    if (parseAddress(address) === null) throw new InvalidOptionError('listen', 'host:port', address);
+    const listeners = this.#listeners;
+    // The new address may be one of the backup addresses.
+    listeners?.update([]);
+    this.#listeners = null;
+    server.close();
+    try {
+      await listen(server, address, this.#dependencies);
+      this.#listenAddress = address;
+    } catch (error) {
+      await listen(server, this.#listenAddress, this.#dependencies);
+      throw error;
+    } finally {
+      if (server.listening) {
+        this.#dependencies.onListening?.(server);
+        this.#listeners = listeners;
+        this.#updateBackups();
+      }
+    }
+  }
+
   /** In the order of preference. Empty for a peer with one link. */
   linksOf(peer: NodeId): readonly LinkStatus[] {
     return this.#links.get(peer)?.routes.status ?? [];
@@ -317,18 +369,20 @@ export class TcpTransport implements Transport {
   #makeContext(credentials: Credentials, refusals: RefusalLog): TransportContext {
     const { clusterId, id, featureLevels, optionsDigest } = this.#options;
     const { incarnation, metrics, random, onError, note, onNote } = this.#dependencies;
-    const { host } = parseAddress(this.#options.listen)!;
-    const address = this.#options.advertise ?? formatAddress({ host, port: this.port! });
+    const firstPort = this.port!;
+    const host = (): string => parseAddress(this.#listenAddress)!.host;
+    const address = (): string =>
+      this.#options.advertise ?? formatAddress({ host: host(), port: this.port ?? firstPort });
     const fixed = { clusterId, from: id, incarnation: incarnation(), featureLevels, optionsDigest };
     const generation = () => this.#generation;
     return {
       get identity() {
-        return { ...fixed, clusterGeneration: generation(), address };
+        return { ...fixed, clusterGeneration: generation(), address: address() };
       },
       runId: randomBytes(runIdBytes),
       limits: this.#options.limits,
-      zoneOf: this.#dependencies.zoneOf ?? (() => zoneOf(host)),
-      ownBackups: () => this.#backups.get(id) ?? [],
+      zoneOf: this.#dependencies.zoneOf ?? (() => zoneOf(host())),
+      ownBackups: () => this.#backupsOf(id).slice(0, backupAddressesMax),
       credentials,
       registry: this.#registry,
       gate: this.#gate,
@@ -353,9 +407,14 @@ export class TcpTransport implements Transport {
     };
   }
 
+  #backupsOf(id: NodeId): readonly string[] {
+    const backups = this.#announced.get(id) ?? this.#backups.get(id) ?? [];
+    const newAddress = this.#newAddresses.get(id);
+    return newAddress === undefined ? backups : [newAddress, ...backups];
+  }
+
   #updateBackups(): void {
-    const backupsOf = (id: NodeId): Address[] =>
-      (this.#announced.get(id) ?? this.#backups.get(id) ?? []).map((it) => parseAddress(it)!);
+    const backupsOf = (id: NodeId): Address[] => this.#backupsOf(id).map((it) => parseAddress(it)!);
     const all = [...(this.#addresses ?? [])].flatMap(([id, it]) => [
       parseAddress(it),
       ...backupsOf(id),
@@ -479,16 +538,16 @@ function certificateRefusal(error: Error): PeerRefusedError {
   return new PeerRefusedError(null, 'self', 'certificate', error.message);
 }
 
-function listen(
+async function listen(
   server: net.Server,
-  options: ResolvedTransportOptions,
+  text: string,
   { bind }: TcpTransportDependencies,
 ): Promise<void> {
-  const address = parseAddress(options.listen)!;
+  const address = parseAddress(text)!;
   const fd = bind?.(address) ?? null;
-  server.maxConnections = options.limits.connectionsMax;
-  return new Promise((resolve, reject) => {
-    server.once('error', (error) => reject(new ListenError(options.listen, error)));
-    server.listen(fd === null ? address : { fd }, () => resolve());
+  const isListening = once(server, 'listening');
+  server.listen(fd === null ? address : { fd });
+  await isListening.catch((error: Error) => {
+    throw new ListenError(text, error);
   });
 }

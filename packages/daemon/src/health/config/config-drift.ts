@@ -42,7 +42,7 @@ export class ConfigDrift {
   /** The errors themselves are not given: they may quote the file, and the text goes to all members. */
   async #compare(running: DaemonConfig): Promise<string | null> {
     const loaded = await readConfigText(this.#file)
-      .then((text) => offLoop('parseConfig', text))
+      .then((text) => offLoop('parseConfig', text, this.#file))
       .then(({ config }) => this.#inForce(config))
       .catch(() => null);
     if (loaded === null) {

@@ -1,0 +1,40 @@
+// What a blank node stores before its first start as a member. After a crash in between, it is blank again and repeats the step.
+import type { DaemonConfig } from '../config/options.ts';
+import { ownAddresses, pkiOptions } from '../pki/credentials.ts';
+import { issueNode } from '../setup/certificates.ts';
+import { type ClusterSettings, settingsFile } from '../setup/cluster-settings.ts';
+import type { Exchanges } from '../setup/exchange.ts';
+import { localKeysFile, localKeysOf, localKeysText } from '../setup/local-keys.ts';
+import { replaceFile } from '../setup/replace-file.ts';
+
+/** The CA that `raftwall up` has created on this node becomes the cluster's. */
+export async function storeFounding(config: DaemonConfig): Promise<void> {
+  const keys = { ...localKeysOf(config), hasJoined: false };
+  await replaceFile(localKeysFile(config.node.dataDir), localKeysText(keys));
+}
+
+export async function storeJoin(
+  config: DaemonConfig,
+  { ca, caKey, apiTokens, settings }: Exchanges['admit'][1],
+): Promise<void> {
+  const { id, dataDir, witness } = config.node;
+  const { files } = pkiOptions(config)!;
+  await replaceFile(files.caKey, caKey);
+  await replaceFile(files.ca, ca, { mode: 0o644 });
+  await replaceFile(files.cert, await issueNode(files, id, ownAddresses(config)), { mode: 0o644 });
+  const { tokensFile } = config.api;
+  // An operator's own file elsewhere is not raftwall's to write.
+  if (tokensFile?.startsWith(`${dataDir}/`)) await replaceFile(tokensFile, apiTokens);
+  await replaceFile(settingsFile(dataDir), `${JSON.stringify(withoutRankOf(id, settings))}\n`);
+  const isTrial = !witness && settings.sections.kernel?.['apply'] === false;
+  const keys = { ...localKeysOf(config), hasJoined: true, isTrial };
+  await replaceFile(localKeysFile(dataDir), localKeysText(keys));
+}
+
+/** A replacement has its own keepalived.conf, and gets its own rank. */
+function withoutRankOf(id: string, settings: ClusterSettings): ClusterSettings {
+  const bands = settings.bands.map(({ ranks, ...band }) =>
+    ranks === undefined ? band : { ...band, ranks: ranks.filter((it) => it.id !== id) },
+  );
+  return { ...settings, bands };
+}
