@@ -1,10 +1,11 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { LeaveOptions } from './commands/leave.ts';
 import type { InitOptions, NodeOptions } from './commands/setup.ts';
 import type { ApiTokenOptions } from './commands/tokens.ts';
 import type { Run } from './context.ts';
 import { addGlobalOptions } from './global-options.ts';
 import type { CommonOptions } from './setup/procedure.ts';
+import type { UpOptions } from './up/site.ts';
 
 export type Add = (synopsis: string, description: string) => Command;
 export type Choose = (run: Run, command: Command) => void;
@@ -32,6 +33,7 @@ const fromTokens = lazy(() => import('./commands/tokens.ts'));
 
 /** The commands that set a cluster up. */
 export function addSetup(add: Add, choose: Choose): void {
+  addUp(add, choose);
   const init = add('init', 'set up the first firewall of a new cluster')
     .requiredOption('--name <name>', 'name of the cluster')
     .option(
@@ -89,6 +91,22 @@ export function addSetup(add: Add, choose: Choose): void {
   );
   addLeave(add, choose);
   addTrial(add, choose);
+}
+
+function addUp(add: Add, choose: Choose): void {
+  const up = add(
+    'up',
+    'form, join or update the cluster that raftwall.yaml describes; run it on every member, in any order',
+  )
+    .option('--config <file>', "raftwalld's configuration (default: /etc/raftwall/raftwall.yaml)")
+    .option('--trial', 'if this forms the cluster, start it as a trial beside conntrackd')
+    .addOption(new Option('--when-joined', 'first wait until raftwalld has a cluster').hideHelp());
+  withCommonOptions(up).action((options: UpOptions, command: Command) =>
+    choose(
+      lazy(() => import('./commands/up.ts'))((it) => it.up(options)),
+      command,
+    ),
+  );
 }
 
 function addTrial(add: Add, choose: Choose): void {

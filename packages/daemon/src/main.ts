@@ -6,16 +6,16 @@ import { type LoadedConfig, readConfigFile, readConfigText } from './config/conf
 import { offLoop } from './config/config-thread.ts';
 import { ConfigError } from './config/fault.ts';
 import { listenWarnings } from './config/listen-address.ts';
+import { hasRaftLog } from './config/machine-defaults.ts';
 import { checkNamedFiles } from './config/named-files.ts';
 import type { DaemonConfig } from './config/options.ts';
 import { withSettingsCopy } from './config/settings-copy.ts';
 import type { OfflineCommand } from './offline/command.ts';
 import { repairCredentials } from './pki/credentials.ts';
 import { createDaemonProgram } from './program.ts';
-import { operatorText } from './runtime/failure-text.ts';
-import { hasRaftLog } from './config/machine-defaults.ts';
 import { type RunDependencies, run, type StartNode } from './run.ts';
 import { EXIT, type ExitCode, exitCodeOf } from './runtime/exit-codes.ts';
+import { operatorText } from './runtime/failure-text.ts';
 import { isJournal, printProblem } from './runtime/journal.ts';
 import { markLease } from './runtime/lease-marker.ts';
 import { createLogger, type Logger } from './runtime/logger.ts';

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { settingsFile } from './setup/cluster-settings.ts';
 import type { AdminApiOptions } from '@raftwall/admin-api';
 import { FILTER_VALUES_MAX } from '@raftwall/netlink';
 import {
@@ -38,6 +37,7 @@ import type { DaemonConfig } from './config/options.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT, type GroupSelector } from './config/vrrp-options.ts';
 import type { NetlinkKernelOptions } from './data-thread/kernel-options.ts';
 import type { KernelTimeouts } from './kernel/kernel-timeouts.ts';
+import { settingsFile } from './setup/cluster-settings.ts';
 
 /** Without an outcome for so long a proposal is sent again; apply tells duplicates (rule A1). */
 const proposalTimeoutMs = 1_500;

@@ -11,6 +11,8 @@ import { type Move, moveAside } from '../setup/data-directory.ts';
 import { removalStep } from '../setup/removal-step.ts';
 import { allOrNothing } from '../setup/undo.ts';
 
+const upSteps = ['Here: raftwall up', 'Delete the moved files.'];
+
 /**
  * `reset`: moves the replicated data of a stopped node aside, so that it can be added again.
  * The rest of the data directory stays: keepalived reads the track files in it, and a MASTER would lose the VIPs without them.
@@ -27,8 +29,10 @@ export function reset(file: string, isSure: boolean): Run {
       throw new CommandError(`${file}: ${cause.message}`, next, { cause });
     });
     await requireStopped(config);
-    const usesTokens = existsSync(settingsFile(config.node.dataDir));
-    if (!usesTokens && !config.node.join) {
+    // With only itself in the list, `up` would form a second cluster.
+    const usesUp = Boolean(config.peers.secretFile) && config.cluster.members.length > 1;
+    const usesTokens = !usesUp && existsSync(settingsFile(config.node.dataDir));
+    if (!usesUp && !usesTokens && !config.node.join) {
       const next = `Nothing was changed. Set \`node.join: true\` in ${file}, and try again.`;
       throw new CommandError('without its data, this node could form a second cluster', next);
     }
@@ -36,7 +40,7 @@ export function reset(file: string, isSure: boolean): Run {
     await allOrNothing(async (undo) => {
       moved = await moveAside(config.node.dataDir, usesTokens ? file : null, undo);
     });
-    const next = usesTokens ? joinSteps(config) : manualSteps(config);
+    const next = usesUp ? upSteps : (usesTokens ? joinSteps : manualSteps)(config);
     const lines = [
       ...moved.map(({ from, to }) => `Moved ${from} to ${to}`),
       'Done. Next:',

@@ -40,8 +40,6 @@ export interface Machine {
 /** @throws {CommandError} If a file that the options name is missing. */
 export async function inspectMachine(options: MachineOptions): Promise<Machine> {
   const root = resolve(options.root ?? '/');
-  const dataDir = join(root, 'var/lib/raftwall');
-  const pki = (name: string): string => join(dataDir, 'pki', name);
   const fileOf = (program: 'keepalived' | 'conntrackd'): string => {
     const given = options[program];
     if (given === undefined) return join(root, 'etc', program, `${program}.conf`);
@@ -51,17 +49,25 @@ export async function inspectMachine(options: MachineOptions): Promise<Machine> 
     throw new CommandError(`${given} does not exist`, `Check the path after --${program}.`);
   };
   return {
-    ...{ root, dataDir, keepalivedId: options.keepalivedId },
+    ...{ root, keepalivedId: options.keepalivedId },
+    ...filesIn(join(root, 'var/lib/raftwall')),
     configFile: options.config ?? join(root, 'etc/raftwall/raftwall.yaml'),
     socket: join(root, 'run/raftwall/raftwall.sock'),
-    pki: { ca: pki('ca.pem'), cert: pki('node.pem'), key: pki('node.key'), caKey: pki('ca.key') },
-    apiTokensFile: join(dataDir, 'api-tokens'),
     keepalivedFile: fileOf('keepalived'),
     conntrackdFile: fileOf('conntrackd'),
     ...(await daemonUser(root)),
     addresses: thisHost.addresses().flatMap((it) => canonicalIp(it) ?? []),
     routes: await readRoutes(),
     isKeepalivedRunning: new KeepalivedProcess().isRunning() === true,
+  };
+}
+
+export function filesIn(dataDir: string): Pick<Machine, 'dataDir' | 'pki' | 'apiTokensFile'> {
+  const pki = (name: string): string => join(dataDir, 'pki', name);
+  return {
+    dataDir,
+    pki: { ca: pki('ca.pem'), cert: pki('node.pem'), key: pki('node.key'), caKey: pki('ca.key') },
+    apiTokensFile: join(dataDir, 'api-tokens'),
   };
 }
 

@@ -2,7 +2,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { type DaemonConfig, VIRTUAL_ADDRESSES_MAX } from '@raftwall/daemon/config';
+import { type DaemonConfig, VIRTUAL_ADDRESSES_MAX, writtenConfig } from '@raftwall/daemon/config';
 import type { ClusterSettings, PriorityBand } from '@raftwall/daemon/setup';
 import {
   KeepalivedConfError,
@@ -10,6 +10,7 @@ import {
   placeText,
   readKeepalivedSource,
 } from '@raftwall/keepalived/conf';
+import { stringify } from 'yaml';
 import { CommandError } from '../errors.ts';
 import { runRaftwalld } from '../raftwalld.ts';
 import { configOf, type Follow, type OwnSettings } from './config-text.ts';
@@ -74,6 +75,25 @@ export async function planNode(
   own: OwnSettings,
   machine: Machine,
 ): Promise<Plan> {
+  const source = keepalivedOfNewNode(settings, own, machine);
+  const follow: Follow = (group, vips) =>
+    source === null
+      ? { kind: 'GROUP', name: group === 'default' ? 'G1' : group }
+      : unitWith(source.conf, group, vips).followed;
+  const { text, config } = configOf(settings.sections, own, machine, follow);
+  const owner = machine.owner && { uid: 0, gid: machine.owner.gid };
+  const file = { path: machine.configFile, before: null, after: Buffer.from(text), backup: null };
+  const tuning = { bands: settings.bands, place: config.node.join ? placeJoiner : placeFirst };
+  const plan = await planNewFirewall(config, source, tuning, machine, config.node.join);
+  return { ...plan, configChange: { ...file, rights: { mode: 0o640, owner } } };
+}
+
+/** @returns Null if the node needs no keepalived.conf, or gets a generated one. @throws {CommandError} If the machine does not fit the cluster. */
+export function keepalivedOfNewNode(
+  settings: Pick<ClusterSettings, 'sections' | 'isKeepalivedGenerated'>,
+  own: Pick<OwnSettings, 'id' | 'isWitness' | 'voters'>,
+  machine: Machine,
+): KeepalivedSource | null {
   const hasVrrp = settings.sections.vrrp !== undefined && !own.isWitness;
   const source = hasVrrp ? readKeepalived(machine, own.id) : null;
   // raftwalld would take a MASTER for a standby, and delete the flows of its kernel.
@@ -93,24 +113,27 @@ export async function planNode(
       'Copy the file from another firewall and adapt its interfaces, name it with --keepalived, or join with --witness.',
     );
   }
-  const follow: Follow = (group, vips) =>
-    source === null
-      ? { kind: 'GROUP', name: group === 'default' ? 'G1' : group }
-      : unitWith(source.conf, group, vips).followed;
-  const { text, config } = configOf(settings.sections, own, machine, follow);
-  const owner = machine.owner && { uid: 0, gid: machine.owner.gid };
-  const file = { path: machine.configFile, before: null, after: Buffer.from(text), backup: null };
-  const tuning = { bands: settings.bands, place: config.node.join ? placeJoiner : placeFirst };
-  const plan = await planFirewall(config, tuning, machine, config.node.join);
-  const generated = hasVrrp && source === null ? await generate(text, machine) : [];
+  return source;
+}
+
+/** As `planFirewall`, for a node that may have no keepalived.conf yet. @param source From `keepalivedOfNewNode`. */
+export async function planNewFirewall(
+  config: DaemonConfig,
+  source: KeepalivedSource | null,
+  tuning: Tuning,
+  machine: Machine,
+  retiresConntrackd: boolean,
+): Promise<Plan> {
+  const plan = await planFirewall(config, tuning, machine, retiresConntrackd);
+  const isGenerated = config.vrrp !== null && !config.node.witness && source === null;
+  const generated = isGenerated ? await generate(stringify(writtenConfig(config)), machine) : [];
   // `init` and a trial leave conntrackd running, but the operator must know now what would stop the migration later.
-  const keepsConntrackd = !config.node.join || !config.kernel.apply;
+  const keepsConntrackd = !retiresConntrackd || !config.kernel.apply;
   const preview = source !== null && keepsConntrackd ? await reviewScripts(source, machine) : null;
   return {
     ...plan,
     scriptConflicts: preview?.conflicts ?? plan.scriptConflicts,
     notes: [...plan.notes, ...(preview?.notes ?? [])],
-    configChange: { ...file, rights: { mode: 0o640, owner } },
     keepalivedChanges: [...plan.keepalivedChanges, ...generated],
   };
 }

@@ -62,51 +62,92 @@ export interface Setup {
   readonly next: readonly string[];
   /** In place of the steps of `init` and `join`. */
   readonly execute?: (services: Services | null, execution: Execution) => Promise<null>;
+  /** The steps of `up`, which knows the state of each service. */
+  readonly actions?: readonly string[];
   /** Another firewall has yet to take the same step. Until then `doctor` would only report that. */
   readonly isPartial?: boolean;
 }
 
 const fixAndRepeat = 'Fix that, and run the same command again. It needs no new token.';
 
+/** How a setup has ended. */
+export interface Outcome {
+  /** The services run, and no other firewall has yet to take the same step. */
+  readonly isRunning: boolean;
+  /** The failed check of a joining firewall. */
+  readonly failure: string | null;
+  readonly next: readonly string[];
+  /** More fields for `--json`. */
+  readonly fields?: object;
+}
+
 /** Shows the plan, asks, carries it out completely or not at all, and runs `doctor`. */
 export async function carryOut(
   setup: Setup,
+  options: ProcedureOptions,
+  context: CommandContext,
+): Promise<void> {
+  const { plan, machine } = setup;
+  const services = options.start ? await Services.find(machine.root) : null;
+  await propose(setup, services, options, context);
+  const report = (line: string): void => context.terminal.err(`${line}\n`);
+  const failure = options.dryRun
+    ? null
+    : await allOrNothing((undo, signal) =>
+        (setup.execute ?? execute.bind(null, setup))(services, { ...setup, undo, signal, report }),
+      );
+  const next = [...(services === null ? manualSteps(plan, machine) : []), ...setup.next];
+  const isRunning = services !== null && !setup.isPartial;
+  await conclude(setup, { isRunning, failure, next }, options, context);
+}
+
+/** Shows the plan, and asks if it changes anything. @throws {CommandError} If the answer is no. */
+export async function propose(
+  setup: Setup,
+  services: Services | null,
+  options: ProcedureOptions,
+  { terminal, json, verbose }: CommandContext,
+): Promise<void> {
+  const isDryRun = options.dryRun === true;
+  await requireSeparateScripts(setup, isDryRun);
+  const stopsConntrackd = setup.actions === undefined && setup.plan.stopsConntrackd;
+  const asks = !isDryRun && !options.yes && (hasChanges(setup) || stopsConntrackd);
+  const preview = planText(setup, changesOf(setup), services, diffScopeOf(options, verbose));
+  if (!json) await terminal.out(preview);
+  else if (asks) terminal.err(preview);
+  if (asks) await confirm(terminal.err);
+}
+
+/** Runs `doctor`, and prints the result. @throws {CommandError} After a failed check. */
+export async function conclude(
+  setup: Setup,
+  { isRunning, failure, fields, ...outcome }: Outcome,
   options: ProcedureOptions,
   { terminal, json, verbose }: CommandContext,
 ): Promise<void> {
   const { plan, machine } = setup;
   const isDryRun = options.dryRun === true;
-  await requireSeparateScripts(setup, isDryRun);
-  const services = options.start ? await Services.find(machine.root) : null;
-  const changes = [...plan.keepalivedChanges, ...(plan.configChange ? [plan.configChange] : [])];
-  const hasChanges = changes.length + plan.grants.length > 0;
-  const asks = !isDryRun && !options.yes && (hasChanges || plan.stopsConntrackd);
-  const preview = planText(setup, changes, services, diffScopeOf(options, verbose));
-  if (!json) await terminal.out(preview);
-  else if (asks) terminal.err(preview);
-  if (asks) await confirm(terminal.err);
-  const report = (line: string): void => terminal.err(`${line}\n`);
-  const failure = isDryRun
-    ? null
-    : await allOrNothing((undo, signal) =>
-        (setup.execute ?? execute.bind(null, setup))(services, { ...setup, undo, signal, report }),
-      );
   // After a failed check, doctor would add its consequences, and advise starting keepalived.
-  const isComplete = !isDryRun && services !== null && failure === null && !setup.isPartial;
+  const isComplete = !isDryRun && isRunning && failure === null;
   if (isComplete) {
-    report('The setup is complete. Running doctor');
+    terminal.err('The setup is complete. Running doctor\n');
     await settle(plan.config);
   }
   const findings = isComplete ? await examine(setup) : null;
-  const remaining = [...(services === null ? manualSteps(plan, machine) : []), ...setup.next];
-  const next = failure === null ? remaining : [fixAndRepeat];
+  const next = failure === null ? outcome.next : [fixAndRepeat];
   if (json) {
-    const files = changes.map((it) => ({ path: it.path, backup: it.backup, diff: diffOf(it) }));
+    const files = changesOf(setup).map((it) => ({
+      path: it.path,
+      backup: it.backup,
+      diff: diffOf(it),
+    }));
     const { cluster, node } = plan.config;
     const names = { cluster: cluster.name, node: node.id, config: machine.configFile };
     const readAccess = plan.grants.map(({ path }) => path);
-    const outcome = { dryRun: isDryRun, changed: hasChanges, files, readAccess };
-    await terminal.out(jsonText({ ...names, ...outcome, notes: plan.notes, findings, next }));
+    const changes = { dryRun: isDryRun, changed: hasChanges(setup), files, readAccess };
+    await terminal.out(
+      jsonText({ ...names, ...changes, ...fields, notes: plan.notes, findings, next }),
+    );
   } else if (isDryRun) await terminal.out('Dry run: nothing was changed.\n');
   else {
     const steps = next.map((step, i) => `  ${i + 1}. ${step}\n`).join('');
@@ -118,6 +159,14 @@ export async function carryOut(
   if (failure === null) return;
   const problem = `${plan.config.node.id} is a member, but ${JOIN_CHECK_FAILED}${failure}`;
   throw new CommandError(problem, fixAndRepeat);
+}
+
+function changesOf({ plan }: Setup): readonly FileChange[] {
+  return [...plan.keepalivedChanges, ...(plan.configChange ? [plan.configChange] : [])];
+}
+
+function hasChanges(setup: Setup): boolean {
+  return changesOf(setup).length + setup.plan.grants.length + (setup.actions?.length ?? 0) > 0;
 }
 
 /** @throws {CommandError} If the firewall would go live while a script of the site uses conntrackd. */
@@ -146,7 +195,9 @@ function planText(
     ...(changes.length + plan.grants.length === 0 ? ['The files need no change.'] : []),
     ...changes.flatMap(({ backup }) => (backup === null ? [] : `Backup: ${backup}`)),
     ...(newNode === null ? [] : [`Keys and certificates: ${dirname(machine.pki.ca)}`]),
-    `Services: ${services === null ? 'left alone' : actions.join(', ')}`,
+    ...(setup.actions?.map((it) => `Step: ${it}`) ?? [
+      `Services: ${services === null ? 'left alone' : actions.join(', ')}`,
+    ]),
     ...plan.notes.map((note) => `Note: ${note}`),
   ];
   return `${lines.join('\n')}\n\n`;

@@ -42,6 +42,26 @@ export class Services {
     return this.#holds('is-active', unit);
   }
 
+  isEnabled(unit: string): Promise<boolean> {
+    return this.#holds('is-enabled', unit);
+  }
+
+  /** Runs a command that outlives this one: as a transient unit, unless one of that name runs. Without systemd it is only detached. */
+  async runInBackground(
+    unit: string,
+    [program, ...args]: readonly [string, ...string[]],
+  ): Promise<void> {
+    if (this.#program !== 'systemctl') {
+      spawn(program, args, { detached: true, stdio: 'ignore' }).unref();
+      return;
+    }
+    if (await this.isActive(unit)) return;
+    const options = ['--unit', unit, '--collect', '--same-dir', '--quiet'];
+    const failure = await failureOf('systemd-run', [...options, program, ...args]);
+    if (failure !== null)
+      throw new CommandError(`systemd-run failed: ${failure}`, 'Run the command again.');
+  }
+
   /** @throws {CommandError} With the output of systemctl. */
   async run(command: string, unit: string): Promise<void> {
     const failure = await failureOf(this.#program, [command, unit]);
@@ -61,7 +81,7 @@ export class Services {
   }
 
   async setEnabled(unit: string, isWanted: boolean, undo: Undo): Promise<void> {
-    if ((await this.#holds('is-enabled', unit)) === isWanted) return;
+    if ((await this.isEnabled(unit)) === isWanted) return;
     const [command, back] = isWanted ? ['enable', 'disable'] : ['disable', 'enable'];
     await this.run(command, unit);
     undo.add(`systemctl ${back} ${unit}`, () => this.run(back, unit));

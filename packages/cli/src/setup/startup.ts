@@ -74,7 +74,8 @@ export async function waitUntilReady({ plan, signal, report }: Execution): Promi
       if (answeredMs - startMs > readyTimeoutMs)
         throw new CommandError(`the node is not ready: ${reason}`, seeLog);
       if (answeredMs - shownMs > 5_000) {
-        report(`Not ready yet (Ctrl-C undoes the setup): ${reason}`);
+        const hint = plan.configChange === null ? '' : ' (Ctrl-C undoes the setup)';
+        report(`Not ready yet${hint}: ${reason}`);
         shownMs = answeredMs;
       }
     }
@@ -105,7 +106,7 @@ export async function activateKeepalived(
 }
 
 /** As after `--no-start`, or after a setup that was killed. */
-async function isReloadDue(config: DaemonConfig): Promise<boolean> {
+export async function isReloadDue(config: DaemonConfig): Promise<boolean> {
   const { health, node } = await clientOf(config).status();
   return (
     health.problems.some(

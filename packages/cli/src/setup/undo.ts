@@ -27,10 +27,12 @@ export class Undo {
 
 /**
  * Runs `work`, and undoes its steps if it fails or the process gets a signal.
+ * @param undone For the operator, after a complete undo.
  * @throws {CommandError} With the cause, and with what could not be undone.
  */
 export async function allOrNothing<Result>(
   work: (undo: Undo, signal: AbortSignal) => Promise<Result>,
+  undone = 'Everything is as it was before. You can run the command again.',
 ): Promise<Result> {
   const [undo, stop] = [new Undo(), new AbortController()];
   const onSignal = (): void => stop.abort();
@@ -46,7 +48,7 @@ export async function allOrNothing<Result>(
     const left = await undo.run();
     const next =
       left.length === 0
-        ? 'Everything is as it was before. You can run the command again.'
+        ? undone
         : `Not everything could be undone. Run the command again to finish the setup, or do this by hand:\n  ${left.join('\n  ')}`;
     throw new CommandError(message, advice + next, { cause });
   } finally {

@@ -21,15 +21,7 @@ export function planLive(
       `${machine.keepalivedFile} is missing or has no VIP`,
       'Name the file with --keepalived.',
     );
-  const isLive = ({ id }: TrialMember): boolean =>
-    id !== config.node.id && !members.find((it) => it.id === id)?.trial;
-  const stored = facts
-    .filter(isLive)
-    .map(({ priorities }) => JSON.parse(priorities) as readonly PriorityBand[]);
-  // The firewall that went live last knows all before it.
-  const [theirs = []] = stored.toSorted(
-    (a, b) => (b[0]?.ranks?.length ?? 0) - (a[0]?.ranks?.length ?? 0),
-  );
+  const theirs = bandsOfOthers(config.node.id, members, facts);
   const own = JSON.parse(
     facts.find(({ id }) => id === config.node.id)?.priorities ?? '[]',
   ) as readonly PriorityBand[];
@@ -47,4 +39,22 @@ export function planLive(
     machine,
     true,
   );
+}
+
+/** The priorities that the other live firewalls have stored; empty if none has any yet. */
+export function bandsOfOthers(
+  ownId: string,
+  members: NodeStatus['members'],
+  facts: readonly TrialMember[],
+): readonly PriorityBand[] {
+  const isLive = ({ id }: TrialMember): boolean =>
+    id !== ownId && !members.find((it) => it.id === id)?.trial;
+  const stored = facts
+    .filter(isLive)
+    .map(({ priorities }) => JSON.parse(priorities) as readonly PriorityBand[]);
+  // The firewall that went live last knows all before it.
+  const [theirs = []] = stored.toSorted(
+    (a, b) => (b[0]?.ranks?.length ?? 0) - (a[0]?.ranks?.length ?? 0),
+  );
+  return theirs;
 }

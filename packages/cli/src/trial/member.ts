@@ -1,6 +1,12 @@
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import type { MemberStatus, NodeStatus } from '@raftwall/admin-api/client';
-import { type DaemonConfig, decodeText, withPlainSpaces } from '@raftwall/daemon/config';
+import {
+  type DaemonConfig,
+  decodeText,
+  withPlainSpaces,
+  writtenValue,
+} from '@raftwall/daemon/config';
+import { localKeysFile } from '@raftwall/daemon/setup';
 import { isMap, parseDocument } from 'yaml';
 import { CommandError } from '../errors.ts';
 import type { FileChange } from '../setup/file-changes.ts';
@@ -44,7 +50,13 @@ export function applyChange(
   blockedPorts: readonly number[] = [],
 ): FileChange | null {
   if (config.kernel.apply === apply) return null;
-  const path = realpathSync(machine.configFile);
+  // The file of `raftwall up` belongs to the operator's templates.
+  const local = localKeysFile(config.node.dataDir);
+  const isLocal =
+    Boolean(config.peers.secretFile) &&
+    existsSync(local) &&
+    writtenValue(machine.configFile, 'kernel.apply') === undefined;
+  const path = isLocal ? local : realpathSync(machine.configFile);
   const [before, { mode, uid, gid }] = [readFileSync(path), statSync(path)];
   // With this schema every value stays as it is spelled: the id 01 is not 1.
   const document = parseDocument(withPlainSpaces(decodeText(before)), { schema: 'failsafe' });

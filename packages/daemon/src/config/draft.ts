@@ -19,7 +19,10 @@ export const configFields = {
     mapping(clusterFields),
   ),
   node: defaulted('Settings of this node.', mapping(nodeFields), {}),
-  peers: required('Links between the members: `secretFile`, `tls` or `insecure: true`.', mapping(peersFields)),
+  peers: required(
+    'Links between the members: `secretFile`, `tls` or `insecure: true`.',
+    mapping(peersFields),
+  ),
   api: defaulted('The admin API.', mapping(apiFields), {}),
   vrrp: optional(
     'The connection to keepalived. Without this section, the Raft leader is the active node.',

@@ -13,13 +13,12 @@ export {
   overlap,
   parsePrefix,
 } from './ip.ts';
-export { hasRaftLog, idsOfThisMachine } from './machine-defaults.ts';
+export { hasRaftLog, idsOfThisMachine, writtenValue } from './machine-defaults.ts';
 export * from './options.ts';
 export { changedKeys, planReload } from './reload-plan.ts';
-export { reportedConfig } from './settings-file.ts';
-export { valueAt } from './document-keys.ts';
-export { writtenConfig } from './written-config.ts';
 export { withSettingsCopy } from './settings-copy.ts';
+export { reportedConfig } from './settings-file.ts';
 export { decodeText, readTextFile } from './text-file.ts';
 export { timingMisfit } from './warnings.ts';
+export { writtenConfig } from './written-config.ts';
 export { withPlainSpaces } from './yaml-document.ts';

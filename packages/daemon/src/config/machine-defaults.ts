@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { valueAt, withValue } from './document-keys.ts';
 import { fileFault } from './fault.ts';
 import { isMapping, textOf } from './field.ts';
-import { canonicalIp, splitZone } from './ip.ts';
+import { canonicalIp, isLoopback, splitZone } from './ip.ts';
 import { parseEndpoint } from './net-fields.ts';
 import { localKeysName, logName } from './state-names.ts';
 import { decodeText } from './text-file.ts';
@@ -39,16 +39,30 @@ export function withMachineDefaults(document: unknown, file: string | null): unk
   // A member keeps its id when its address changes, or is missing because a cable is out.
   const ids = [local['node.id'], idByAddress(document)];
   const id = (hasRaftLog(dataDir) ? ids : ids.toReversed()).find((it) => it !== undefined);
-  const defaults = { ...pathDefaults(document, root, dataDir), ...local, 'node.id': id };
-  const complete = withDefaults(withoutUnusedVrrp(document), defaults);
+  const used = withoutUnusedVrrp(document);
+  const complete = withDefaults(used, {
+    ...pathDefaults(used, root, dataDir),
+    ...local,
+    'node.id': id,
+  });
   const below = join(root, secretFile);
   const isBelow = secretFile.startsWith('/') && existsSync(below);
   return isBelow ? withValue(complete, 'peers.secretFile', below) : complete;
 }
 
+/** A key as a YAML file has it, without any default. @throws {ConfigError} If it is not YAML. */
+export function writtenValue(file: string, key: string): unknown {
+  return existsSync(file)
+    ? valueAt(readYaml(decodeText(readFileSync(file))).value, key)
+    : undefined;
+}
+
 /** The ids in `cluster.members` whose address this machine has. */
 export function idsOfThisMachine(
-  members: readonly { readonly id?: unknown; readonly address?: { readonly host: string } | null }[],
+  members: readonly {
+    readonly id?: unknown;
+    readonly address?: { readonly host: string } | null;
+  }[],
 ): readonly unknown[] {
   const own = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
   const addresses = own.map(({ address }) => canonicalIp(address));
@@ -74,13 +88,14 @@ function pathDefaults(document: unknown, root: string, dataDir: string): Default
   const has = (key: string): boolean => valueAt(document, key) != null;
   const pki = (name: string): string => join(dataDir, 'pki', name);
   const own = { cert: pki('node.pem'), key: pki('node.key') };
+  const listen = parseEndpoint(textOf(valueAt(document, 'api.listen')), 0);
+  const isLocalApi = listen !== null && isLoopback(listen.host);
   const keepalived = join(root, 'var/lib/raftwall/keepalived');
   return {
     'node.dataDir': dataDir,
     'peers.tls': { ca: pki('ca.pem'), ...own, caKey: pki('ca.key') },
     'api.socket': join(root, 'run/raftwall/raftwall.sock'),
-    'api.tokensFile': join(dataDir, 'api-tokens'),
-    'api.tls': own,
+    ...(!isLocalApi && { 'api.tokensFile': join(dataDir, 'api-tokens'), 'api.tls': own }),
     ...(has('vrrp.instance') && { 'vrrp.trackFile': join(keepalived, 'ready') }),
     ...((has('vrrp.instance') || has('vrrp.groups')) && { 'vrrp.fifo': join(keepalived, 'fifo') }),
   };
@@ -94,11 +109,8 @@ function withoutUnusedVrrp(document: unknown): unknown {
 }
 
 function withDefaults(document: unknown, defaults: Defaults): unknown {
-  const isUnused = (key: string): boolean =>
-    key.startsWith('vrrp.') && valueAt(document, 'vrrp') === undefined;
   return Object.entries(defaults)
     .filter(([key, value]) => value !== undefined && valueAt(document, key) === undefined)
-    .filter(([key]) => !isUnused(key))
     .reduce((result, [key, value]) => withValue(result, key, value), document);
 }
 

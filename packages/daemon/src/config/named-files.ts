@@ -1,14 +1,14 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { hasRaftLog } from './machine-defaults.ts';
-import { localKeysName } from './state-names.ts';
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { ConfigError, type Fault } from './fault.ts';
+import { hasRaftLog } from './machine-defaults.ts';
 import type { TlsFiles } from './node-options.ts';
 import type { ApiOptions, DaemonConfig } from './options.ts';
 import { occupiedPaths } from './own-paths.ts';
+import { localKeysName } from './state-names.ts';
 import { readTextFile } from './text-file.ts';
 
 const tokensBytesMax = 1 << 20;
@@ -25,7 +25,8 @@ export function readTokensText(file: string): Promise<string> {
 export async function checkNamedFiles(config: DaemonConfig): Promise<void> {
   const { node, peers, api } = config;
   // `raftwall up` has yet to create the files.
-  const isBeforeUp = peers.secretFile && !existsSync(join(node.dataDir, localKeysName)) && !hasRaftLog(node.dataDir);
+  const isBeforeUp =
+    peers.secretFile && !existsSync(join(node.dataDir, localKeysName)) && !hasRaftLog(node.dataDir);
   const faults = [
     ...(await occupiedPaths(config)),
     ...(isBeforeUp ? [] : await peerFaults(peers.tls, node.id)),

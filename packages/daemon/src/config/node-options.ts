@@ -122,7 +122,7 @@ export const peersFields = {
   ),
   tls: optional('Mutual TLS between members.', mapping(tlsFields)),
   secretFile: optional(
-    "The cluster's secret for [`raftwall up`](../operations/as-code.md). With this key, `peers.tls`, `api.tls` and `api.tokensFile` default to the files in `node.dataDir`.",
+    "The cluster's secret for [`raftwall up`](../operations/as-code.md). With this key, `peers.tls` defaults to the files in `node.dataDir`. So do `api.tls` and `api.tokensFile`, unless `api.listen` is on loopback.",
     absolutePath(),
   ),
 };

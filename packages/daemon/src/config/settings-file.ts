@@ -5,13 +5,7 @@ import { describe, isMapping } from './field.ts';
 import { withMachineDefaults } from './machine-defaults.ts';
 import type { DaemonConfig } from './options.ts';
 import { changedKeys } from './reload-plan.ts';
-import {
-  isInSections,
-  type Sections,
-  sectionNames,
-  sectionsOf,
-  withSections,
-} from './settings.ts';
+import { isInSections, type Sections, sectionNames, sectionsOf, withSections } from './settings.ts';
 import { writtenConfig } from './written-config.ts';
 import { readYaml } from './yaml-document.ts';
 

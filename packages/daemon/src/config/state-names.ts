@@ -48,7 +48,8 @@ export const stateNames: readonly string[] = [
 /** A data directory that has none of these counts as empty. */
 export const memberStateNames: readonly string[] = stateNames.filter(
   (name) =>
-    !sideFileNames.includes(name) && ![eventsName, takeoversName, ballastName, localKeysName].includes(name),
+    !sideFileNames.includes(name) &&
+    ![eventsName, takeoversName, ballastName, localKeysName].includes(name),
 );
 
 /** The node's copy of the token records, in its data directory. A restore keeps it, so that revoked tokens stay revoked. */

@@ -14,9 +14,9 @@ const probeMs = 200;
  */
 export async function otherOwnerOf(address: string): Promise<string | null> {
   if (!isIPv4(address)) return null;
-  const monitor = new AddressMonitor({}, MONITOR_DEPS);
+  const monitor = new AddressMonitor({}, { onChange: () => undefined, onFailure: () => undefined });
   const [links, addresses] = [monitor.links(), monitor.current()];
-  monitor.close();
+  await monitor.stop();
   const index = addresses.find((it) => it.address === address)?.interfaceIndex;
   const link = links.find((it) => it.index === index);
   const socket = link?.hasNeighbors && link.mac ? openSocket() : null;

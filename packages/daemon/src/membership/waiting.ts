@@ -25,7 +25,7 @@ import { localKeysFile } from '../setup/local-keys.ts';
 import { readSecretKey } from '../setup/secret.ts';
 import { openBlankPort } from './blank-port.ts';
 import { otherOwnerOf } from './duplicate-address.ts';
-import { storeFounding, storeJoin } from './first-files.ts';
+import { storeJoin } from './join-files.ts';
 
 export interface WaitingDependencies {
   readonly logger: Pick<Logger, 'info' | 'warn'>;
@@ -99,7 +99,6 @@ export class Waiting {
     if (course.kind === 'join') return await this.#join(course, blank, own);
     if (course.kind === 'conflict') return await giveUp(blank, course.reason);
     if (course.kind !== 'form') return await this.#report(course.waitingFor, course.reason);
-    await storeFounding(blank.config);
     this.#dependencies.logger.info('No listed member has a cluster, so this node forms it');
     return true;
   }

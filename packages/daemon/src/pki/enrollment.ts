@@ -18,11 +18,11 @@ import { type Applicant, type Received, SetupRefusal, serveRequest } from '../se
 import { Admission } from './admission.ts';
 import { ApiTokens } from './api-tokens.ts';
 import { ClusterSecret } from './cluster-secret.ts';
-import { Turn } from './turn.ts';
 import type { EnrollmentContext } from './context.ts';
 import { JoinTokens } from './join-tokens.ts';
 import { importJoinTokens } from './older-join-tokens.ts';
 import { newTokenParts, type TokenParts } from './token-parts.ts';
+import { Turn } from './turn.ts';
 
 const connectionsMax = 16;
 const connectionLimit = { requestsPerSecondMax: 2, requestBurstMax: 30 };

@@ -40,7 +40,8 @@ export interface BlankNode {
   readonly id: string;
   /** Random, and new each time that it begins to wait. */
   readonly runId: string;
-  readonly isWitness: boolean;
+  /** A witness forms no cluster, and neither does a node with `node.join`. */
+  readonly mayForm: boolean;
   readonly isTrial: boolean;
   /** The ids and addresses of its `cluster.members`, sorted. */
   readonly members: string;
@@ -65,10 +66,7 @@ export interface Exchanges {
   /** Changes nothing. */
   readonly inspect: [request: Applicant, answer: Offer];
   /** Uses the token up and adds a learner. `receipt` is a secret that the client chooses. */
-  readonly enroll: [
-    request: Applicant & { readonly receipt: string },
-    answer: ClusterSecrets,
-  ];
+  readonly enroll: [request: Applicant & { readonly receipt: string }, answer: ClusterSecrets];
   /** Undoes the `enroll` that had this receipt. */
   readonly withdraw: [request: { readonly receipt: string }, answer: null];
   /** Needs the secret. Changes nothing. */
@@ -85,7 +83,10 @@ export interface Exchanges {
   /** From a member to the leader: the sender has a new address. */
   readonly move: [request: { readonly id: string; readonly address: string }, answer: null];
   /** From `raftwall up` on a member: takes, extends or returns the turn. The answer is the member that has it now. */
-  readonly turn: [request: { readonly id: string; readonly isWanted: boolean }, answer: string | null];
+  readonly turn: [
+    request: { readonly id: string; readonly isWanted: boolean },
+    answer: string | null,
+  ];
   /** From a witness to a firewall. */
   readonly settings: [request: object, answer: ClusterSettings];
   /** From a member to the leader. */

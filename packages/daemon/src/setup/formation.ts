@@ -42,14 +42,17 @@ export function blankNodeOf({ cluster, node, kernel }: DaemonConfig, runId: stri
     kind: 'blank',
     id: node.id,
     runId,
-    isWitness: node.witness,
+    mayForm: !node.witness && !node.join,
     isTrial: !kernel.apply,
     members: members.toSorted().join(),
   };
 }
 
 /** The address of a member in the file; undefined if it is not listed. */
-export function listedAddress({ cluster }: DaemonConfig, id: string): Endpoint | undefined {
+export function listedAddress(
+  { cluster }: Pick<DaemonConfig, 'cluster'>,
+  id: string,
+): Endpoint | undefined {
   return cluster.members.find((it) => it.id === id)?.address;
 }
 
@@ -125,9 +128,13 @@ export function courseOf(own: BlankNode, others: readonly ListedNode[]): Course 
 function formingCourse(own: BlankNode, others: readonly BlankNode[]): Course {
   const differing = others.filter(({ members }) => members !== own.members);
   if (differing.length > 0) return waitFor(differing, 'cluster.members is different there.');
-  const firewalls = [own, ...others].filter(({ isWitness }) => !isWitness);
+  const firewalls = [own, ...others].filter(({ mayForm }) => mayForm);
   const [founder] = firewalls.toSorted((a, b) => (a.id < b.id ? -1 : 1));
-  if (founder === undefined) return waitFor(others, 'All listed members are witnesses.');
+  if (founder === undefined)
+    return waitFor(
+      others,
+      'Every listed member has node.witness or node.join, so none forms the cluster.',
+    );
   if (firewalls.some(({ isTrial }) => isTrial !== founder.isTrial))
     return waitFor(others, 'Only some of the firewalls were set up with --trial.');
   return founder === own ? { kind: 'form' } : waitFor([founder], 'It forms the cluster.');

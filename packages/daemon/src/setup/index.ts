@@ -32,12 +32,28 @@ export {
   settingsFile,
   sharedSections,
 } from './cluster-settings.ts';
-export { ask, type ClusterSecrets, type Contact, type Offer, SetupRefusal, WrongSecretError } from './exchange.ts';
-export { askListedNodes, blankNodeOf, type Course, contactBySecret, courseOf, listedAddress, NO_CLUSTER_YET, placeOf } from './formation.ts';
-export { type LocalKeys, localKeysFile, localKeysOf, localKeysText } from './local-keys.ts';
-export { deriveKey, newSecretMarker, readSecretKey, secretKeyFile } from './secret.ts';
+export {
+  ask,
+  type ClusterSecrets,
+  type Contact,
+  type Offer,
+  SetupRefusal,
+  WrongSecretError,
+} from './exchange.ts';
+export {
+  askListedNodes,
+  blankNodeOf,
+  type Course,
+  contactBySecret,
+  courseOf,
+  listedAddress,
+  NO_CLUSTER_YET,
+  placeOf,
+} from './formation.ts';
 export { JOIN_CHECK_FAILED } from './join-checks.ts';
 export { hashOf, idOf, parseJoinToken } from './join-token.ts';
+export { type LocalKeys, localKeysFile, localKeysOf, localKeysText } from './local-keys.ts';
 export { openssl } from './openssl.ts';
 export { type FileRights, replaceFile } from './replace-file.ts';
+export { deriveKey, newSecretMarker, readSecretKey, secretKeyFile } from './secret.ts';
 export * from './source-nat.ts';

@@ -50,6 +50,9 @@ export function proofOf(key: Buffer, socket: TLSSocket, side: Side): string {
 }
 
 export function isSameProof(given: unknown, expected: string): boolean {
-  const [left, right] = [Buffer.from(typeof given === 'string' ? given : ''), Buffer.from(expected)];
+  const [left, right] = [
+    Buffer.from(typeof given === 'string' ? given : ''),
+    Buffer.from(expected),
+  ];
   return left.length === right.length && timingSafeEqual(left, right);
 }

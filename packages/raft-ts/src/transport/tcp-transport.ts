@@ -274,7 +274,8 @@ export class TcpTransport implements Transport {
   async listenOn(address: string): Promise<void> {
     const server = this.#server;
     if (server === null || address === this.#listenAddress) return;
-    if (parseAddress(address) === null) throw new InvalidOptionError('listen', 'host:port', address);
+    if (parseAddress(address) === null)
+      throw new InvalidOptionError('listen', 'host:port', address);
     const listeners = this.#listeners;
     // The new address may be one of the backup addresses.
     listeners?.update([]);

@@ -11,6 +11,7 @@ import {
 } from '@raftwall/keepalived/conf';
 import type { NodeStatus, Problem } from '@raftwall/replicator';
 import { withMasterVips } from '../../config/declared-vips.ts';
+import { unitOf } from '../../config/keepalived-unit.ts';
 import type { DaemonConfig } from '../../config/options.ts';
 import { joinMarkerName } from '../../config/state-names.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
@@ -104,7 +105,11 @@ export class JoinGate {
     if (!file || !group || !existsSync(file)) return null;
     try {
       const { conf, conditionalIds } = readKeepalivedSource(file, undefined);
-      if (conditionalIds.length > 0 || priorityRuleOf(conf, group.trackFile) === null) return null;
+      // `raftwall up` edits the file only after the join.
+      const isThisNodes = this.#config.peers.secretFile
+        ? unitOf(conf, group).instances.length > 0
+        : priorityRuleOf(conf, group.trackFile) !== null;
+      if (conditionalIds.length > 0 || !isThisNodes) return null;
       return conf.instances.flatMap(({ addresses }) => addresses);
     } catch (error) {
       if (error instanceof KeepalivedConfError) return null;

@@ -1,4 +1,3 @@
-// What a blank node stores before its first start as a member. After a crash in between, it is blank again and repeats the step.
 import type { DaemonConfig } from '../config/options.ts';
 import { ownAddresses, pkiOptions } from '../pki/credentials.ts';
 import { issueNode } from '../setup/certificates.ts';
@@ -7,12 +6,7 @@ import type { Exchanges } from '../setup/exchange.ts';
 import { localKeysFile, localKeysOf, localKeysText } from '../setup/local-keys.ts';
 import { replaceFile } from '../setup/replace-file.ts';
 
-/** The CA that `raftwall up` has created on this node becomes the cluster's. */
-export async function storeFounding(config: DaemonConfig): Promise<void> {
-  const keys = { ...localKeysOf(config), hasJoined: false };
-  await replaceFile(localKeysFile(config.node.dataDir), localKeysText(keys));
-}
-
+/** Replaces the CA that `raftwall up` has created. After a crash before its first start as a member, the node is admitted again. */
 export async function storeJoin(
   config: DaemonConfig,
   { ca, caKey, apiTokens, settings }: Exchanges['admit'][1],

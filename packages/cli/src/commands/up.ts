@@ -1,0 +1,162 @@
+import { hasRaftLog } from '@raftwall/daemon/config';
+import { listedAddress } from '@raftwall/daemon/setup';
+import type { CommandContext, Run } from '../context.ts';
+import { CommandError } from '../errors.ts';
+import { EXIT } from '../exit-codes.ts';
+import { requireRoot } from '../setup/machine.ts';
+import type { Plan } from '../setup/plan.ts';
+import { conclude, propose, type Setup } from '../setup/procedure.ts';
+import { editsKeepalived } from '../setup/startup.ts';
+import { type BlankPlan, checkedCourse, planBlank, prepareBlank } from '../up/blank.ts';
+import { daemonState } from '../up/daemon-state.ts';
+import { movingMembers, planDaemon } from '../up/daemon-update.ts';
+import { applyFirewall, planMember, serviceSteps } from '../up/firewall.ts';
+import { awaitCluster, finishInBackground } from '../up/first-start.ts';
+import { requireVrrpSection } from '../up/missing-vrrp.ts';
+import { inspectSite, type Site, type UpOptions } from '../up/site.ts';
+
+/** One run of the command. */
+interface Up {
+  readonly options: UpOptions;
+  readonly context: CommandContext;
+  readonly report: (line: string) => void;
+}
+
+/** `up`: compares this machine with raftwall.yaml, and does what is missing. */
+export function up(options: UpOptions): Run {
+  return async (context) => {
+    requireRoot(options);
+    const run = { options, context, report: (line: string) => context.terminal.err(`${line}\n`) };
+    if (options.whenJoined) {
+      const { config } = await inspectSite(options);
+      if (!(await awaitCluster(config, Number.POSITIVE_INFINITY, run.report))) return EXIT.done;
+    }
+    const site = await inspectSite(options);
+    if (hasRaftLog(site.machine.dataDir)) await updateMember(site, run);
+    else await setUpBlank(await planBlank(site, options), run);
+    return EXIT.done;
+  };
+}
+
+async function setUpBlank(blank: BlankPlan, run: Up): Promise<void> {
+  const { site, plan, course } = blank;
+  const { options, context, report } = run;
+  const isIdle = blank.actions.length === 0 && site.services !== null;
+  // An earlier run has shown the plan, and the run in the background will carry it out.
+  const now = { ...plan, keepalivedChanges: [] };
+  const actions = [...blank.actions, ...(isIdle ? [] : await serviceSteps(site, plan))];
+  await propose(setupOf(site, isIdle ? now : plan, actions), site.services, options, context);
+  if (!options.dryRun) await prepareBlank(blank, report);
+  if (options.dryRun || site.services === null) {
+    const next = site.services === null ? stepsWithoutServices(site) : [];
+    const waitingFor = 'waitingFor' in course ? course.waitingFor : [];
+    return await concludeWaiting(
+      setupOf(site, isIdle ? now : plan, actions),
+      waitingFor,
+      next,
+      run,
+    );
+  }
+  // Commands that were started together need a few seconds to find each other. A replacement takes longer.
+  const limitMs = course.kind === 'join' ? 60_000 : 20_000;
+  if (await awaitCluster(site.config, limitMs, report))
+    return await finishJoin(await inspectSite(options), blank.actions, run);
+  const last = await checkedCourse(site);
+  const state = await daemonState(site.config);
+  if (state.kind === 'stopped' && !hasRaftLog(site.machine.dataDir))
+    throw new CommandError('raftwalld has exited', 'See journalctl -u raftwalld.');
+  await finishInBackground(site.services, options);
+  const waitingFor = 'waitingFor' in last ? last.waitingFor : [];
+  const next = [
+    ...(state.kind === 'waiting' ? [state.reason] : []),
+    'Run raftwall up on the other members. This firewall then finishes its setup by itself.',
+  ];
+  await concludeWaiting(setupOf(site, now, blank.actions), waitingFor, next, run);
+}
+
+function concludeWaiting(
+  setup: Setup,
+  waitingFor: readonly string[],
+  next: readonly string[],
+  { options, context }: Up,
+): Promise<void> {
+  const fields = { state: 'waiting', waitingFor, actions: setup.actions };
+  return conclude(setup, { isRunning: false, failure: null, next, fields }, options, context);
+}
+
+function stepsWithoutServices({ config, machine }: Site): readonly string[] {
+  return [
+    `Start the daemon on every member: raftwalld --config ${machine.configFile}`,
+    'When raftwall status shows all members, run this command again on each.',
+    ...(editsKeepalived(config) ? ['Then start keepalived, or reload it (SIGHUP).'] : []),
+  ];
+}
+
+/** The operator has confirmed these steps before the join. */
+async function finishJoin(site: Site, done: readonly string[], run: Up): Promise<void> {
+  const shown = await planMember(site);
+  const actions = [...done, ...(await serviceSteps(site, shown))];
+  const { plan, failure } = await applyFirewall(site, shown, run.report);
+  await concludeMember(site, setupOf(site, plan, actions), failure, run);
+}
+
+async function updateMember(found: Site, run: Up): Promise<void> {
+  const { options, context, report } = run;
+  requireVrrpSection(found);
+  const { site, notes, ...daemon } = await planDaemon(found, report);
+  const shown = await planMember(site);
+  const steps = await serviceSteps(site, shown);
+  const actions = [...daemon.actions.map(({ text }) => text), ...steps];
+  const setupWith = (plan: Plan): Setup => {
+    const reload = site.services === null && plan.keepalivedChanges.length > 0;
+    const next = [
+      ...daemon.manualSteps,
+      ...(reload ? ['Reload keepalived (SIGHUP), or start it.'] : []),
+    ];
+    return { ...setupOf(site, { ...plan, notes: [...notes, ...plan.notes] }, actions), next };
+  };
+  await propose(setupWith(shown), site.services, options, context);
+  if (options.dryRun) return await concludeMember(site, setupWith(shown), null, run);
+  for (const action of daemon.actions) await action.run();
+  const isFirewallDue = steps.length + shown.keepalivedChanges.length + shown.grants.length > 0;
+  const { plan, failure } = isFirewallDue
+    ? await applyFirewall(site, shown, report)
+    : { plan: shown, failure: null };
+  await concludeMember(site, setupWith(plan), failure, run);
+}
+
+async function concludeMember(
+  site: Site,
+  setup: Setup,
+  failure: string | null,
+  { options, context }: Up,
+): Promise<void> {
+  const { actions = [] } = setup;
+  const left = await stepsElsewhere(site);
+  const isRunning = site.services !== null && actions.length > 0 && left.length === 0;
+  const fields = { state: 'member', waitingFor: [], actions };
+  const next = [...setup.next, ...left];
+  await conclude(setup, { isRunning, failure, next, fields }, options, context);
+}
+
+/** Where the cluster still differs from the file. */
+async function stepsElsewhere({ config }: Site): Promise<readonly string[]> {
+  const state = await daemonState(config);
+  if (state.kind !== 'member') return [];
+  const { node, members } = state.status;
+  const ids = members.map(({ id }) => id);
+  const missing = config.cluster.members.map(({ id }) => id).filter((id) => !ids.includes(id));
+  const behind = [...missing, ...movingMembers(config, state.status)].filter((id) => id !== node);
+  const unlisted = ids.filter((id) => listedAddress(config, id) === undefined);
+  return [
+    ...(behind.length > 0 ? [`Run raftwall up on ${behind.join(', ')}.`] : []),
+    ...unlisted.map(
+      (id) =>
+        `${id} is a member, but is not in cluster.members. Add it there, or run raftwall members remove ${id}.`,
+    ),
+  ];
+}
+
+function setupOf({ machine }: Site, plan: Plan, actions: readonly string[]): Setup {
+  return { plan, machine, newNode: null, next: [], actions };
+}

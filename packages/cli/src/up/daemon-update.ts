@@ -1,0 +1,200 @@
+// The steps that make the raftwalld of a member run with its file.
+import { existsSync } from 'node:fs';
+import type { NodeStatus } from '@raftwall/admin-api/client';
+import {
+  changedKeys,
+  type DaemonConfig,
+  planReload,
+  reportedConfig,
+  withSettingsCopy,
+  writtenValue,
+} from '@raftwall/daemon/config';
+import {
+  listedAddress,
+  localKeysFile,
+  localKeysOf,
+  localKeysText,
+  newSecretMarker,
+} from '@raftwall/daemon/setup';
+import { CommandError } from '../errors.ts';
+import { FileWriter } from '../setup/file-changes.ts';
+import type { Services } from '../setup/services.ts';
+import { clientOf } from '../setup/startup.ts';
+import { allOrNothing } from '../setup/undo.ts';
+import { VERSION } from '../version.ts';
+import { daemonState, holdsWithin, statusWithin } from './daemon-state.ts';
+import { type Action, checkOwnAddress, type Site, storeKey } from './site.ts';
+import { inTurn } from './turn.ts';
+
+export interface DaemonUpdate {
+  readonly site: Site;
+  readonly actions: readonly Action[];
+  /** The steps that are left to the operator, without the services. */
+  readonly manualSteps: readonly string[];
+  readonly notes: readonly string[];
+}
+
+/** How the running daemon differs from the files. */
+interface Differences {
+  readonly toReload: readonly string[];
+  readonly toRestart: readonly string[];
+}
+
+type Report = (line: string) => void;
+
+const seeLog = 'See journalctl -u raftwalld.';
+const reloadMsMax = 30_000;
+const startMsMax = 120_000;
+/** The other members may get their files only after this command has ended. */
+const moveMsMax = 5_000;
+
+/** @throws {CommandError} If the file asks for a change that a member cannot make. */
+export async function planDaemon(found: Site, report: Report): Promise<DaemonUpdate> {
+  const state = await daemonState(found.config);
+  const status = state.kind === 'member' ? state.status : null;
+  const site = withRunningTrial(found, status);
+  const { config: wanted } = await withSettingsCopy({ config: site.fileConfig, warnings: [] });
+  const differences = status && (await differencesOf(site, wanted, status));
+  const listens = differences === null || differences.toReload.includes('node.listen');
+  const notes = [...(listens ? checkOwnAddress(site) : []), ...overrideNotes(site, wanted)];
+  const steps = await serviceActions(site, wanted, differences, report);
+  const files = fileActions(site);
+  if (site.services !== null)
+    return { site, actions: [...files, ...steps], manualSteps: [], notes };
+  return { site, actions: files, manualSteps: steps.map(({ text }) => text), notes };
+}
+
+/** A member that `init --trial` has set up stays in its trial, although the operator's file may not mention it. */
+function withRunningTrial(site: Site, status: NodeStatus | null): Site {
+  const isAdopted = !existsSync(localKeysFile(site.machine.dataDir));
+  const isStated = writtenValue(site.machine.configFile, 'kernel.apply') !== undefined;
+  if (!isAdopted || isStated || !status?.trial) return site;
+  const inTrial = (it: DaemonConfig): DaemonConfig => ({
+    ...it,
+    kernel: { ...it.kernel, apply: false },
+  });
+  return { ...site, config: inTrial(site.config), fileConfig: inTrial(site.fileConfig) };
+}
+
+async function differencesOf(
+  site: Site,
+  wanted: DaemonConfig,
+  status: NodeStatus,
+): Promise<Differences> {
+  const running = reportedConfig(await clientOf(wanted).config(), wanted);
+  requireSameNode(site, running, wanted);
+  // An earlier release could not even read the file.
+  if (status.version !== VERSION) return { toReload: [], toRestart: [`release ${VERSION}`] };
+  const { applied, needRestart } = planReload(running, wanted);
+  return {
+    toReload: [...applied, ...(site.isKeyNew ? ['the secret'] : [])],
+    toRestart: needRestart,
+  };
+}
+
+function requireSameNode({ machine }: Site, running: DaemonConfig, wanted: DaemonConfig): void {
+  const keys = changedKeys(running, wanted);
+  const fixed = keys.find((key) => /^(cluster\.name|node\.(id|dataDir|witness))$/.test(key));
+  if (fixed !== undefined)
+    throw new CommandError(
+      `${machine.configFile} changes ${fixed}, which a member cannot do`,
+      'Nothing was changed. Restore that key, or run raftwall leave with the old file first.',
+    );
+  if (keys.includes('kernel.apply') && !wanted.node.witness)
+    throw new CommandError(
+      `${machine.configFile} changes kernel.apply, which would begin or end a trial`,
+      'Nothing was changed. Remove that key, and use raftwall trial accept or raftwall trial abort.',
+    );
+}
+
+function overrideNotes({ fileConfig, machine }: Site, wanted: DaemonConfig): readonly string[] {
+  const isStated = (key: string): boolean => writtenValue(machine.configFile, key) !== undefined;
+  const keys = changedKeys(fileConfig, wanted).filter(isStated);
+  if (keys.length === 0) return [];
+  return [
+    `The cluster settings override the file in ${keys.join(', ')}. Change them with raftwall config apply.`,
+  ];
+}
+
+function fileActions(site: Site): readonly Action[] {
+  const { config, machine } = site;
+  const rights = { mode: 0o600, owner: machine.owner };
+  const write = (text: string, work: (writer: FileWriter) => Promise<void>): Action => ({
+    text,
+    run: () => allOrNothing((undo) => work(new FileWriter(undo))),
+  });
+  const local = localKeysFile(machine.dataDir);
+  const isTrialStored = String(writtenValue(local, 'kernel.apply')) === 'false';
+  const isLocalCurrent = existsSync(local) && isTrialStored === !config.kernel.apply;
+  const storeLocal = write(`Store the id of this node in ${local}`, (writer) =>
+    writer.write(local, localKeysText(localKeysOf(config)), rights),
+  );
+  const storeSecret = write('Store the new secret, which ends the old one', async (writer) => {
+    await writer.write(newSecretMarker(machine.dataDir), '', rights);
+    await storeKey(writer, site);
+  });
+  return [...(isLocalCurrent ? [] : [storeLocal]), ...(site.isKeyNew ? [storeSecret] : [])];
+}
+
+/** @param differences Null if raftwalld does not answer. */
+async function serviceActions(
+  site: Site,
+  wanted: DaemonConfig,
+  differences: Differences | null,
+  report: Report,
+): Promise<readonly Action[]> {
+  const step = (
+    isDue: boolean,
+    text: string,
+    run: (services: Services) => Promise<unknown>,
+  ): Action[] => (isDue ? [{ text, run: () => run(site.services!) }] : []);
+  const { toReload = [], toRestart = [] } = differences ?? {};
+  const isDisabled = (await site.services?.isEnabled('raftwalld')) === false;
+  return [
+    ...step(isDisabled, 'Enable raftwalld', (it) => it.run('enable', 'raftwalld')),
+    ...step(differences === null, 'Start raftwalld', (it) => start(it, wanted)),
+    ...step(toReload.length > 0, `Reload raftwalld for ${toReload.join(', ')}`, (it) =>
+      reload(it, wanted),
+    ),
+    ...step(toRestart.length > 0, `Restart raftwalld for ${toRestart.join(', ')}`, (it) =>
+      inTurn(wanted, report, () => restart(it, wanted, report)),
+    ),
+  ];
+}
+
+async function start(services: Services, config: DaemonConfig): Promise<void> {
+  if (!(await services.isActive('raftwalld'))) await services.run('start', 'raftwalld');
+  if (!(await statusWithin(config, startMsMax, () => true)))
+    throw new CommandError('raftwalld does not answer', seeLog);
+}
+
+async function reload(services: Services, wanted: DaemonConfig): Promise<void> {
+  await services.run('reload', 'raftwalld');
+  const isApplied = async (): Promise<boolean> => {
+    const running = reportedConfig(await clientOf(wanted).config(), wanted);
+    const isRecorded = !existsSync(newSecretMarker(wanted.node.dataDir));
+    return isRecorded && planReload(running, wanted).applied.length === 0;
+  };
+  if (!(await holdsWithin(reloadMsMax, isApplied)))
+    throw new CommandError('raftwalld has not applied the file', seeLog);
+  await statusWithin(wanted, moveMsMax, (it) => !movingMembers(wanted, it).includes(it.node));
+}
+
+/** The next firewall may restart only when this one is as safe as it was before. */
+async function restart(services: Services, config: DaemonConfig, report: Report): Promise<void> {
+  const before = await clientOf(config).status();
+  report('Restarting raftwalld');
+  await services.run('restart', 'raftwalld');
+  const isBack = ({ ready, quorum }: NodeStatus): boolean =>
+    (ready || !before.ready) && (quorum || !before.quorum);
+  if (!(await statusWithin(config, startMsMax, isBack)))
+    throw new CommandError('raftwalld is not ready after its restart', 'See raftwall status.');
+}
+
+/** The members that the cluster still knows by another address than the file. */
+export function movingMembers(config: DaemonConfig, { members }: NodeStatus): readonly string[] {
+  const bare = (text: string): string => text.replace(/%[^\]]*/, '');
+  return members
+    .filter(({ id, address }) => bare(listedAddress(config, id)?.text ?? address) !== bare(address))
+    .map(({ id }) => id);
+}

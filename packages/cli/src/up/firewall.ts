@@ -1,0 +1,143 @@
+// The part of `up` that concerns keepalived and conntrackd. It follows the start of raftwalld, as in `trial accept`.
+import { existsSync } from 'node:fs';
+import { conntrackdProcesses, thisHost } from '@raftwall/daemon/host-checks';
+import {
+  type ClusterSettings,
+  type PriorityBand,
+  readSettings,
+  settingsFile,
+} from '@raftwall/daemon/setup';
+import { stopConntrackd } from '../setup/conntrackd-service.ts';
+import { storeBands } from '../setup/data-directory.ts';
+import { FileWriter } from '../setup/file-changes.ts';
+import type { Tuning } from '../setup/keepalived-edits.ts';
+import { placeFirst, placeJoiner } from '../setup/placement.ts';
+import { keepalivedOfNewNode, type Plan, planNewFirewall } from '../setup/plan.ts';
+import { editKeepalived } from '../setup/procedure.ts';
+import { applyGrant } from '../setup/read-access.ts';
+import { placeAgain } from '../setup/realignment.ts';
+import {
+  activateKeepalived,
+  clientOf,
+  type Execution,
+  editsKeepalived,
+  isReloadDue,
+  usesKeepalived,
+  waitUntilReady,
+} from '../setup/startup.ts';
+import { allOrNothing } from '../setup/undo.ts';
+import { bandsOfOthers } from '../trial/live-plan.ts';
+import { daemonState } from './daemon-state.ts';
+import type { Site } from './site.ts';
+import { inTurn } from './turn.ts';
+
+const undone = 'keepalived and conntrackd are as they were before. Run raftwall up again.';
+
+/** The plan for a firewall of a cluster with these settings. */
+export function planBeside(
+  { config, machine }: Site,
+  settings: ClusterSettings,
+  tuning: Tuning,
+): Promise<Plan> {
+  const own = { id: config.node.id, isWitness: false, voters: [] };
+  const sections = { ...settings.sections, vrrp: {} };
+  const source = usesKeepalived(config)
+    ? keepalivedOfNewNode({ ...settings, sections }, own, machine)
+    : null;
+  // Until a second firewall is there, only conntrackd protects the flows.
+  return planNewFirewall(config, source, tuning, machine, config.cluster.members.length > 1);
+}
+
+/** The first firewall chooses the priorities as `init` does, and the others follow as with `join`. */
+export function newcomerTuning(bands: readonly PriorityBand[]): Tuning {
+  return { bands, place: bands.length === 0 ? placeFirst : placeJoiner };
+}
+
+/** The plan for a member. */
+export async function planMember(site: Site): Promise<Plan> {
+  const { config } = site;
+  const settings = await readSettings(config);
+  const { bands } = settings;
+  const hasPlace = bands.some(
+    ({ ranks }) => ranks?.some(({ id }) => id === config.node.id) ?? true,
+  );
+  const isSetUpByHand = !existsSync(settingsFile(config.node.dataDir));
+  if (hasPlace || isSetUpByHand || !editsKeepalived(config))
+    return await planBeside(site, settings, { bands, place: placeAgain });
+  const state = await daemonState(config);
+  const theirs =
+    state.kind === 'member'
+      ? bandsOfOthers(config.node.id, state.status.members, await clientOf(config).trial())
+      : [];
+  return await planBeside(site, settings, newcomerTuning(theirs.length > 0 ? theirs : bands));
+}
+
+/** What `applyFirewall` will do to the services. */
+export async function serviceSteps(site: Site, plan: Plan): Promise<readonly string[]> {
+  const { config, services } = site;
+  if (services === null) return [];
+  const steps = (await isConntrackdInUse(site, plan)) ? ['Stop and disable conntrackd'] : [];
+  if (!editsKeepalived(config)) return steps;
+  if (!(await services.isActive('keepalived')))
+    return [...steps, 'Start keepalived when this firewall is ready'];
+  const isStale =
+    plan.keepalivedChanges.length > 0 || (await isReloadDue(config).catch(() => false));
+  return [
+    ...steps,
+    ...((await services.isEnabled('keepalived')) ? [] : ['Enable keepalived']),
+    ...(isStale ? ['Reload keepalived'] : []),
+  ];
+}
+
+async function isConntrackdInUse({ machine, services }: Site, plan: Plan): Promise<boolean> {
+  if (!plan.stopsConntrackd || services === null) return false;
+  const processes = await conntrackdProcesses(thisHost);
+  return (
+    processes.some(({ file }) => file === machine.conntrackdFile) ||
+    (await services.isActive('conntrackd')) ||
+    (await services.isEnabled('conntrackd'))
+  );
+}
+
+/** Carries out the plan of a member, completely or not at all. */
+export function applyFirewall(
+  site: Site,
+  shown: Plan,
+  report: (line: string) => void,
+): Promise<{ readonly plan: Plan; readonly failure: string | null }> {
+  const { config, machine, services } = site;
+  return allOrNothing(async (undo, signal) => {
+    const execution = { plan: shown, machine, undo, signal, report };
+    for (const grant of shown.grants) await applyGrant(grant, undo);
+    if (services !== null && shown.stopsConntrackd) await stopConntrackd(services, execution);
+    const failure = services === null ? null : await awaitReadiness(execution);
+    // Another firewall may have chosen its priority since the plan was shown.
+    const plan = await inTurn(config, report, async () => {
+      const present = { ...(await planMember(site)), grants: shown.grants };
+      await writeKeepalived({ ...execution, plan: present });
+      // A keepalived that runs must learn that this firewall is not ready. Otherwise it stays stopped.
+      const isDue = editsKeepalived(config) && (failure === null || machine.isKeepalivedRunning);
+      if (services !== null && isDue)
+        await activateKeepalived(services, { ...execution, plan: present });
+      return present;
+    });
+    return { plan, failure };
+  }, undone);
+}
+
+async function writeKeepalived(execution: Execution): Promise<void> {
+  const writer = new FileWriter(execution.undo);
+  await storeBands(writer, execution.plan);
+  await editKeepalived(writer, execution);
+}
+
+/** A member whose keepalived already follows raftwalld need not be ready: it may be drained, or its partner may be dead. */
+async function awaitReadiness(execution: Execution): Promise<string | null> {
+  const { node, members, health, joinFailure } = await clientOf(execution.plan.config).status();
+  const own = members.find(({ id }) => id === node);
+  const isTracked =
+    execution.machine.isKeepalivedRunning && Object.keys(own?.vrrpPriorities ?? {}).length > 0;
+  const isDrained = health.planned?.some((it) => it.kind === 'drain' && it.member === node);
+  const isSettled = joinFailure === undefined && (isTracked || isDrained);
+  return isSettled ? null : await waitUntilReady(execution);
+}
