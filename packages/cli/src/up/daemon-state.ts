@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type NodeStatus, RefusedError, UnreachableError } from '@raftwall/admin-api/client';
-import type { DaemonConfig } from '@raftwall/daemon/config';
-import { NO_CLUSTER_YET } from '@raftwall/daemon/setup';
+import { readFileSync } from 'node:fs';
+import { type DaemonConfig, reportedConfig } from '@raftwall/daemon/config';
+import { ask, type Contact, type Endpoint, NO_CLUSTER_YET, placeOf } from '@raftwall/daemon/setup';
 import { clientOf } from '../setup/startup.ts';
 
 export type DaemonState =
@@ -20,6 +21,22 @@ export async function daemonState(config: DaemonConfig): Promise<DaemonState> {
       return { kind: 'waiting', reason: error.message };
     throw error;
   }
+}
+
+/** How this command reaches a member, with the certificate of this node. */
+export function contactOf(config: DaemonConfig, id: string, address: Endpoint): Contact {
+  const files = config.peers.tls!;
+  const [ca, cert, key] = [files.ca, files.cert, files.key].map((it) => readFileSync(it));
+  return { ...placeOf(config, id, address), tls: { ca, cert, key } };
+}
+
+/** The configuration that raftwalld runs. The API hides some values, such as a hook's arguments, so the member port is asked too. */
+export async function runningConfig(wanted: DaemonConfig): Promise<DaemonConfig> {
+  const shown = reportedConfig(await clientOf(wanted).config(), wanted);
+  const { id, listen } = shown.node;
+  if (listen.text !== wanted.node.listen.text || !shown.peers.secretFile) return shown;
+  const whole = await ask(contactOf(wanted, id, listen), 'config', {}).catch(() => null);
+  return whole === null ? shown : reportedConfig(whole, wanted);
 }
 
 /** @returns Whether the condition held within that time. */

@@ -5,11 +5,13 @@ import {
   changedKeys,
   type DaemonConfig,
   planReload,
-  reportedConfig,
   withSettingsCopy,
   writtenValue,
 } from '@raftwall/daemon/config';
 import {
+  ask,
+  contactBySecret,
+  WrongSecretError,
   listedAddress,
   localKeysFile,
   localKeysOf,
@@ -22,7 +24,7 @@ import type { Services } from '../setup/services.ts';
 import { clientOf } from '../setup/startup.ts';
 import { allOrNothing } from '../setup/undo.ts';
 import { VERSION } from '../version.ts';
-import { daemonState, holdsWithin, statusWithin } from './daemon-state.ts';
+import { daemonState, holdsWithin, runningConfig, statusWithin } from './daemon-state.ts';
 import { type Action, checkOwnAddress, type Site, storeKey } from './site.ts';
 import { inTurn } from './turn.ts';
 
@@ -56,7 +58,7 @@ export async function planDaemon(found: Site, report: Report): Promise<DaemonUpd
   const { config: wanted } = await withSettingsCopy({ config: site.fileConfig, warnings: [] });
   const differences = status && (await differencesOf(site, wanted, status));
   const listens = differences === null || differences.toReload.includes('node.listen');
-  const notes = [...(listens ? checkOwnAddress(site) : []), ...overrideNotes(site, wanted)];
+  const notes = [...(listens ? checkOwnAddress(site) : []), ...overrideNotes(site, wanted), ...(status === null ? [] : await secretNotes(site))];
   const steps = await serviceActions(site, wanted, differences, report);
   const files = fileActions(site);
   if (site.services !== null)
@@ -81,7 +83,7 @@ async function differencesOf(
   wanted: DaemonConfig,
   status: NodeStatus,
 ): Promise<Differences> {
-  const running = reportedConfig(await clientOf(wanted).config(), wanted);
+  const running = await runningConfig(wanted);
   requireSameNode(site, running, wanted);
   // An earlier release could not even read the file.
   if (status.version !== VERSION) return { toReload: [], toRestart: [`release ${VERSION}`] };
@@ -114,6 +116,16 @@ function overrideNotes({ fileConfig, machine }: Site, wanted: DaemonConfig): rea
   return [
     `The cluster settings override the file in ${keys.join(', ')}. Change them with raftwall config apply.`,
   ];
+}
+
+/** A member accepts nobody while it has a secret that was replaced. */
+async function secretNotes({ config, key, isKeyNew }: Site): Promise<readonly string[]> {
+  if (isKeyNew) return [];
+  const { id, listen } = config.node;
+  const contact = contactBySecret(config, { id, address: listen }, key);
+  const answer = await ask(contact, 'hello', { id, address: listen.text }).catch((it: unknown) => it);
+  if (!(answer instanceof WrongSecretError)) return [];
+  return [`The secret was replaced on another member. Copy the new one to ${config.peers.secretFile}, and run raftwall up again.`];
 }
 
 function fileActions(site: Site): readonly Action[] {
@@ -171,7 +183,7 @@ async function start(services: Services, config: DaemonConfig): Promise<void> {
 async function reload(services: Services, wanted: DaemonConfig): Promise<void> {
   await services.run('reload', 'raftwalld');
   const isApplied = async (): Promise<boolean> => {
-    const running = reportedConfig(await clientOf(wanted).config(), wanted);
+    const running = await runningConfig(wanted);
     const isRecorded = !existsSync(newSecretMarker(wanted.node.dataDir));
     return isRecorded && planReload(running, wanted).applied.length === 0;
   };

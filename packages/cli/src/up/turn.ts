@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DaemonConfig } from '@raftwall/daemon/config';
-import { ask, type Contact, listedAddress, parseEndpoint, placeOf } from '@raftwall/daemon/setup';
+import { ask, type Contact, parseEndpoint } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
-import { daemonState } from './daemon-state.ts';
+import { contactOf, daemonState } from './daemon-state.ts';
 
 const retryMs = 300;
 const extendMs = 10_000;
@@ -58,14 +57,12 @@ async function waitForTurn(
 async function reachableMembers(config: DaemonConfig): Promise<readonly Contact[]> {
   const state = await daemonState(config);
   const members = state.kind === 'member' ? state.status.members : [];
-  const files = config.peers.tls!;
-  const [ca, cert, key] = [files.ca, files.cert, files.key].map((it) => readFileSync(it));
   return members
     .filter(({ reachable }) => reachable)
     .toSorted((a, b) => (a.id < b.id ? -1 : 1))
     .flatMap(({ id, address, links }) => {
       const inUse = links?.find(({ state }) => state === 'in-use')?.address ?? address;
-      const endpoint = id === config.node.id ? listedAddress(config, id) : parseEndpoint(inUse, 0);
-      return endpoint ? { ...placeOf(config, id, endpoint), tls: { ca, cert, key } } : [];
+      const endpoint = id === config.node.id ? config.node.listen : parseEndpoint(inUse, 0);
+      return endpoint ? contactOf(config, id, endpoint) : [];
     });
 }

@@ -13,6 +13,7 @@ import {
 } from '@raftwall/admin-api';
 import { isCertificateOf } from 'raft-ts';
 import { messageOf } from '../runtime/failure-text.ts';
+import { writtenConfig } from '../config/written-config.ts';
 import { readSettings } from '../setup/cluster-settings.ts';
 import { type Applicant, type Received, SetupRefusal, serveRequest } from '../setup/exchange.ts';
 import { Admission } from './admission.ts';
@@ -137,6 +138,7 @@ export class Enrollment implements TokenPort {
     if (kind === 'hello' || kind === 'admit') return await this.#answerBySecret(received, ip);
     this.#requireMember(socket);
     if (kind === 'settings') return await readSettings(this.#context.config());
+    if (kind === 'config') return writtenConfig(this.#context.config());
     if (kind === 'hasApiToken') return this.#apiTokens.has(text('name'));
     if (kind === 'apiToken')
       return await this.#apiTokens.receive(request, () => this.#requireMember(socket));

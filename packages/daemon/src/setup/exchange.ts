@@ -87,6 +87,8 @@ export interface Exchanges {
     request: { readonly id: string; readonly isWanted: boolean },
     answer: string | null,
   ];
+  /** From `raftwall up` to its own node: the running configuration, with the values that the API hides. */
+  readonly config: [request: object, answer: object];
   /** From a witness to a firewall. */
   readonly settings: [request: object, answer: ClusterSettings];
   /** From a member to the leader. */

@@ -67,6 +67,16 @@ describe('membership of a node', () => {
   });
   afterEach(() => closeCluster(cluster));
 
+  it('a member that moves keeps its vote, and only its address changes', async () => {
+    const before = leader.status().config;
+    const after = await leader.changeMembership({ move: { b: 'b:2' } });
+    expect(after).toEqual({ ...before, addresses: { ...founderAddresses, b: 'b:2' } });
+    const move = (change) => leader.changeMembership(change);
+    await expect(move({ move: { d: 'd:1' } })).rejects.toThrow('d is not a member');
+    await expect(move({ move: { b: 'b:3' }, remove: ['b'] })).rejects.toThrow('b is named twice');
+    await expect(move({ move: { b: 'nowhere' } })).rejects.toThrow(InvalidOptionError);
+  });
+
   it('L4 only a voter of a pair can declare the other gone, and then commits alone', async () => {
     const { id } = leader.status();
     const [other, third] = founders.filter((it) => it !== id);
