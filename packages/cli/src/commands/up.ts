@@ -1,5 +1,5 @@
 import { hasRaftLog } from '@raftwall/daemon/config';
-import { listedAddress } from '@raftwall/daemon/setup';
+import { type Course, listedAddress } from '@raftwall/daemon/setup';
 import type { CommandContext, Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
@@ -11,9 +11,13 @@ import { type BlankPlan, checkedCourse, planBlank, prepareBlank } from '../up/bl
 import { daemonState } from '../up/daemon-state.ts';
 import { movingMembers, planDaemon } from '../up/daemon-update.ts';
 import { applyFirewall, planMember, serviceSteps } from '../up/firewall.ts';
-import { awaitCluster, finishInBackground } from '../up/first-start.ts';
+import { awaitCluster, finishInBackground, unlessJoined } from '../up/first-start.ts';
 import { requireVrrpSection } from '../up/missing-vrrp.ts';
 import { inspectSite, type Site, type UpOptions } from '../up/site.ts';
+
+/** Commands that were started together need a few seconds to find each other. */
+const meetMs = 20_000;
+const joinMs = 60_000;
 
 /** One run of the command. */
 interface Up {
@@ -32,8 +36,10 @@ export function up(options: UpOptions): Run {
       if (!(await awaitCluster(config, Number.POSITIVE_INFINITY, run.report))) return EXIT.done;
     }
     const site = await inspectSite(options);
-    if (hasRaftLog(site.machine.dataDir)) await updateMember(site, run);
-    else await setUpBlank(await planBlank(site, options), run);
+    const isBlank = !hasRaftLog(site.machine.dataDir);
+    const blank = isBlank ? await unlessJoined(site.config, planBlank(site, options)) : null;
+    if (blank !== null) await setUpBlank(blank, run);
+    else await updateMember(isBlank ? await inspectSite(options) : site, run);
     return EXIT.done;
   };
 }
@@ -41,45 +47,38 @@ export function up(options: UpOptions): Run {
 async function setUpBlank(blank: BlankPlan, run: Up): Promise<void> {
   const { site, plan, course } = blank;
   const { options, context, report } = run;
-  const isIdle = blank.actions.length === 0 && site.services !== null;
-  // An earlier run has shown the plan, and the run in the background will carry it out.
-  const now = { ...plan, keepalivedChanges: [] };
-  const actions = [...blank.actions, ...(isIdle ? [] : await serviceSteps(site, plan))];
-  await propose(setupOf(site, isIdle ? now : plan, actions), site.services, options, context);
+  const untilJoin = setupOf(site, { ...plan, keepalivedChanges: [] }, blank.actions);
+  // An earlier run has shown the rest, and the run in the background will carry it out.
+  const isRepeated = blank.actions.length === 0 && site.services !== null;
+  const actions = [...blank.actions, ...(await serviceSteps(site, plan))];
+  const shown = isRepeated ? untilJoin : setupOf(site, plan, actions);
+  await propose(shown, site.services, options, context);
   if (!options.dryRun) await prepareBlank(blank, report);
   if (options.dryRun || site.services === null) {
     const next = site.services === null ? stepsWithoutServices(site) : [];
-    const waitingFor = 'waitingFor' in course ? course.waitingFor : [];
-    return await concludeWaiting(
-      setupOf(site, isIdle ? now : plan, actions),
-      waitingFor,
-      next,
-      run,
-    );
+    return await concludeWaiting(shown, course, next, run);
   }
-  // Commands that were started together need a few seconds to find each other. A replacement takes longer.
-  const limitMs = course.kind === 'join' ? 60_000 : 20_000;
-  if (await awaitCluster(site.config, limitMs, report))
-    return await finishJoin(await inspectSite(options), blank.actions, run);
-  const last = await checkedCourse(site);
+  const hasJoined = await awaitCluster(site.config, course.kind === 'join' ? joinMs : meetMs, report);
+  const last = hasJoined ? null : await unlessJoined(site.config, checkedCourse(site));
+  if (last === null) return await finishJoin(blank.actions, run);
   const state = await daemonState(site.config);
-  if (state.kind === 'stopped' && !hasRaftLog(site.machine.dataDir))
+  if (state.kind === 'stopped' && !(await site.services.isActive('raftwalld')))
     throw new CommandError('raftwalld has exited', 'See journalctl -u raftwalld.');
   await finishInBackground(site.services, options);
-  const waitingFor = 'waitingFor' in last ? last.waitingFor : [];
   const next = [
     ...(state.kind === 'waiting' ? [state.reason] : []),
     'Run raftwall up on the other members. This firewall then finishes its setup by itself.',
   ];
-  await concludeWaiting(setupOf(site, now, blank.actions), waitingFor, next, run);
+  await concludeWaiting(untilJoin, last, next, run);
 }
 
 function concludeWaiting(
   setup: Setup,
-  waitingFor: readonly string[],
+  course: Course,
   next: readonly string[],
   { options, context }: Up,
 ): Promise<void> {
+  const waitingFor = 'waitingFor' in course ? course.waitingFor : [];
   const fields = { state: 'waiting', waitingFor, actions: setup.actions };
   return conclude(setup, { isRunning: false, failure: null, next, fields }, options, context);
 }
@@ -93,7 +92,9 @@ function stepsWithoutServices({ config, machine }: Site): readonly string[] {
 }
 
 /** The operator has confirmed these steps before the join. */
-async function finishJoin(site: Site, done: readonly string[], run: Up): Promise<void> {
+async function finishJoin(done: readonly string[], run: Up): Promise<void> {
+  const site = await inspectSite(run.options);
+  await awaitCluster(site.config, joinMs, run.report);
   const shown = await planMember(site);
   const actions = [...done, ...(await serviceSteps(site, shown))];
   const { plan, failure } = await applyFirewall(site, shown, run.report);

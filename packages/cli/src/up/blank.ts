@@ -21,7 +21,7 @@ import { FAST_BAND, USUAL_BAND } from '../setup/placement.ts';
 import { type Plan, readKeepalived } from '../setup/plan.ts';
 import { editKeepalived } from '../setup/procedure.ts';
 import { applyGrant } from '../setup/read-access.ts';
-import { usesKeepalived } from '../setup/startup.ts';
+import { editsKeepalived, usesKeepalived } from '../setup/startup.ts';
 import { allOrNothing } from '../setup/undo.ts';
 import { newcomerTuning, planBeside } from './firewall.ts';
 import { requireVrrpSection } from './missing-vrrp.ts';
@@ -97,6 +97,9 @@ export function prepareBlank(blank: BlankPlan, report: (line: string) => void): 
     for (const grant of plan.grants) await applyGrant(grant, undo);
     if (services === null) return await editKeepalived(writer, { plan, machine });
     signal.throwIfAborted();
+    // Debian enables keepalived at its installation. After a reboot it could take the VIPs from a cluster that this node waits for.
+    if (editsKeepalived(plan.config) && !machine.isKeepalivedRunning && blank.actions.length > 0)
+      await services.setEnabled('keepalived', false, undo);
     await services.setEnabled('raftwalld', true, undo);
     if (!(await services.isActive('raftwalld'))) report('Starting raftwalld');
     await services.setActive('raftwalld', true, undo);

@@ -1,6 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type NodeStatus, RefusedError, UnreachableError } from '@raftwall/admin-api/client';
-import { readFileSync } from 'node:fs';
 import { type DaemonConfig, reportedConfig } from '@raftwall/daemon/config';
 import { ask, type Contact, type Endpoint, NO_CLUSTER_YET, placeOf } from '@raftwall/daemon/setup';
 import { clientOf } from '../setup/startup.ts';

@@ -11,12 +11,12 @@ import {
 import {
   ask,
   contactBySecret,
-  WrongSecretError,
   listedAddress,
   localKeysFile,
   localKeysOf,
   localKeysText,
   newSecretMarker,
+  WrongSecretError,
 } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import { FileWriter } from '../setup/file-changes.ts';
@@ -58,7 +58,11 @@ export async function planDaemon(found: Site, report: Report): Promise<DaemonUpd
   const { config: wanted } = await withSettingsCopy({ config: site.fileConfig, warnings: [] });
   const differences = status && (await differencesOf(site, wanted, status));
   const listens = differences === null || differences.toReload.includes('node.listen');
-  const notes = [...(listens ? checkOwnAddress(site) : []), ...overrideNotes(site, wanted), ...(status === null ? [] : await secretNotes(site))];
+  const notes = [
+    ...(listens ? checkOwnAddress(site) : []),
+    ...overrideNotes(site, wanted),
+    ...(status === null ? [] : await secretNotes(site)),
+  ];
   const steps = await serviceActions(site, wanted, differences, report);
   const files = fileActions(site);
   if (site.services !== null)
@@ -87,9 +91,10 @@ async function differencesOf(
   requireSameNode(site, running, wanted);
   // An earlier release could not even read the file.
   if (status.version !== VERSION) return { toReload: [], toRestart: [`release ${VERSION}`] };
+  const isSecretDue = site.isKeyNew || existsSync(newSecretMarker(site.machine.dataDir));
   const { applied, needRestart } = planReload(running, wanted);
   return {
-    toReload: [...applied, ...(site.isKeyNew ? ['the secret'] : [])],
+    toReload: [...applied, ...(isSecretDue ? ['the secret'] : [])],
     toRestart: needRestart,
   };
 }
@@ -123,9 +128,13 @@ async function secretNotes({ config, key, isKeyNew }: Site): Promise<readonly st
   if (isKeyNew) return [];
   const { id, listen } = config.node;
   const contact = contactBySecret(config, { id, address: listen }, key);
-  const answer = await ask(contact, 'hello', { id, address: listen.text }).catch((it: unknown) => it);
+  const answer = await ask(contact, 'hello', { id, address: listen.text }).catch(
+    (it: unknown) => it,
+  );
   if (!(answer instanceof WrongSecretError)) return [];
-  return [`The secret was replaced on another member. Copy the new one to ${config.peers.secretFile}, and run raftwall up again.`];
+  return [
+    `The secret was replaced on another member. Copy the new one to ${config.peers.secretFile}, and run raftwall up again.`,
+  ];
 }
 
 function fileActions(site: Site): readonly Action[] {

@@ -1,12 +1,14 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DaemonConfig } from '@raftwall/daemon/config';
+import { type DaemonConfig, hasRaftLog } from '@raftwall/daemon/config';
 import { localKeysFile } from '@raftwall/daemon/setup';
 import type { Services } from '../setup/services.ts';
-import { daemonState } from './daemon-state.ts';
+import { daemonState, holdsWithin } from './daemon-state.ts';
 import type { UpOptions } from './site.ts';
 
 const pollMs = 500;
+/** From the first file of a member's data to its Raft log. */
+const logMsMax = 5_000;
 /** raftwalld does not answer while it starts, and between its wait and its start as a member. */
 const silentMsMax = 60_000;
 
@@ -37,6 +39,21 @@ export async function awaitCluster(
     await sleep(pollMs);
   }
   return false;
+}
+
+/**
+ * For a check that fails on a member, although the node may join at any moment.
+ * @returns Null if it has failed, and the node has joined.
+ */
+export async function unlessJoined<Result>(config: DaemonConfig, check: Promise<Result>): Promise<Result | null> {
+  try {
+    return await check;
+  } catch (error) {
+    const { dataDir } = config.node;
+    const mayBeStarting = existsSync(localKeysFile(dataDir)) && (await daemonState(config)).kind !== 'waiting';
+    if (mayBeStarting && (await holdsWithin(logMsMax, () => hasRaftLog(dataDir)))) return null;
+    throw error;
+  }
 }
 
 /** raftwalld may not edit keepalived's files or start it. So a second run of this command waits for the join. */

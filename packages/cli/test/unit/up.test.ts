@@ -40,7 +40,11 @@ const up = (root: string, ...more: readonly string[]) =>
   runMain('/nowhere', ['up', '--root', root, '--yes', '--json', ...more]);
 const configIn = async (root: string) => (await readConfigFile(join(root, CONFIG))).config;
 
-async function expectRefusal(root: string, text: RegExp, ...more: readonly string[]): Promise<void> {
+async function expectRefusal(
+  root: string,
+  text: RegExp,
+  ...more: readonly string[]
+): Promise<void> {
   expect(await up(root, ...more)).toMatchObject({ code: 1, err: expect.stringMatching(text) });
   expect(existsSync(join(root, 'var'))).toBe(false);
 }
@@ -49,7 +53,10 @@ describe('up on a blank machine', () => {
   it('finds its id, keeps every path below --root, and changes nothing the second time', async () => {
     const root = machineWith({ [CONFIG]: file + vrrp, [KEEPALIVED]: keepalived });
     const waiting = { node: 'fw2', state: 'waiting', waitingFor: ['fw1'] };
-    expect(JSON.parse((await up(root, '--dry-run')).out)).toMatchObject({ ...waiting, changed: true });
+    expect(JSON.parse((await up(root, '--dry-run')).out)).toMatchObject({
+      ...waiting,
+      changed: true,
+    });
     expect(existsSync(join(root, 'var'))).toBe(false);
     expect(JSON.parse((await up(root)).out)).toMatchObject({ ...waiting, changed: true });
     expect(JSON.parse((await up(root)).out)).toMatchObject({ ...waiting, changed: false });
@@ -58,7 +65,10 @@ describe('up on a blank machine', () => {
     expect(paths.length).toBeGreaterThan(8);
     expect(paths.filter((it) => !it.startsWith(`"${root}/`))).toEqual([]);
     const key = join(root, DATA, 'pki/secret.key');
-    expect([statSync(key).mode & 0o777, readFileSync(key, 'utf8').includes(secret)]).toEqual([0o600, false]);
+    expect([statSync(key).mode & 0o777, readFileSync(key, 'utf8').includes(secret)]).toEqual([
+      0o600,
+      false,
+    ]);
   });
 
   it('stores a trial beside the file, and leaves keepalived.conf alone', async () => {
@@ -76,8 +86,14 @@ describe('up on a blank machine', () => {
   });
 
   it.each([
-    [file.replace('127.0.0.1', '198.18.9.9'), /node\.id: is missing, and this machine has the address of none/],
-    [file.replace('127.0.0.2', '127.0.0.1'), /node\.id: is missing, and this machine has the address of several/],
+    [
+      file.replace('127.0.0.1', '198.18.9.9'),
+      /node\.id: is missing, and this machine has the address of none/,
+    ],
+    [
+      file.replace('127.0.0.2', '127.0.0.1'),
+      /node\.id: is missing, and this machine has the address of several/,
+    ],
     [`${file}node: { id: fw7, join: true }`, /node\.id: is "fw7", which is not among/],
     [file.replace('secretFile', 'insecure: true, secretFile'), /cannot be combined with insecure/],
     [file.replace(/secretFile.*secret/, 'insecure: true'), /has no peers\.secretFile/],
@@ -85,7 +101,8 @@ describe('up on a blank machine', () => {
     [`${file}node: { dataDir: /srv/raftwall }`, /\/srv\/raftwall, which is not below/],
   ])('refuses %j', (text, message) => expectRefusal(machineWith({ [CONFIG]: text }), message));
 
-  it('refuses a trial without keepalived', () => expectRefusal(machineWith(), /a trial watches/, '--trial'));
+  it('refuses a trial without keepalived', () =>
+    expectRefusal(machineWith(), /a trial watches/, '--trial'));
 });
 
 it('a member keeps its id without its address, and only its own keys count in local.yaml', async () => {
@@ -94,7 +111,10 @@ it('a member keeps its id without its address, and only its own keys count in lo
   });
   expect((await configIn(root)).node.id).toBe('fw2');
   mkdirSync(join(root, DATA, 'log'));
-  expect(await configIn(root)).toMatchObject({ node: { id: 'fw1' }, api: { socket: expect.stringContaining(root) } });
+  expect(await configIn(root)).toMatchObject({
+    node: { id: 'fw1' },
+    api: { socket: expect.stringContaining(root) },
+  });
   writeFileSync(join(root, DATA, 'local.yaml'), '\0\0\0');
   await expect(configIn(root)).rejects.toThrow(/local\.yaml, which is damaged/);
 });

@@ -12,8 +12,8 @@ import {
   type TokenPort,
 } from '@raftwall/admin-api';
 import { isCertificateOf } from 'raft-ts';
-import { messageOf } from '../runtime/failure-text.ts';
 import { writtenConfig } from '../config/written-config.ts';
+import { messageOf } from '../runtime/failure-text.ts';
 import { readSettings } from '../setup/cluster-settings.ts';
 import { type Applicant, type Received, SetupRefusal, serveRequest } from '../setup/exchange.ts';
 import { Admission } from './admission.ts';

@@ -52,7 +52,7 @@ export {
 } from './formation.ts';
 export { JOIN_CHECK_FAILED } from './join-checks.ts';
 export { hashOf, idOf, parseJoinToken } from './join-token.ts';
-export { type LocalKeys, localKeysFile, localKeysOf, localKeysText } from './local-keys.ts';
+export { localKeysFile, localKeysOf, localKeysText } from './local-keys.ts';
 export { openssl } from './openssl.ts';
 export { type FileRights, replaceFile } from './replace-file.ts';
 export { deriveKey, newSecretMarker, readSecretKey, secretKeyFile } from './secret.ts';

@@ -161,7 +161,10 @@ export class OperatorParts {
     });
   }
 
-  #makeAdmin({ tcp, shared, running, master, drainStore, addresses }: ClusterParts, share: LoopShare): Admin {
+  #makeAdmin(
+    { tcp, shared, running, master, drainStore, addresses }: ClusterParts,
+    share: LoopShare,
+  ): Admin {
     const { certificates, config, joinGate, logger, moveBars, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
     const probe: FlowProbe = {

@@ -133,7 +133,7 @@ peers: { insecure: true }
         listen: { text: '[fd00::1]:7650', host: 'fd00::1', port: 7650 },
         raftLog: { segmentBytes: 67_108_864, trailingEntries: 1024 },
       },
-      peers: { insecure: true, tls: null },
+      peers: { insecure: true, tls: null, secretFile: null },
       api: { socket: '/run/raftwall/raftwall.sock', listen: null, tls: null, tokensFile: null },
       vrrp: null,
       routing: null,
@@ -352,7 +352,7 @@ capture:
   });
 
   const one: [string, (config: Sample) => void, string][] = [
-    ['a missing section', (it) => Reflect.deleteProperty(it, 'node'), 'node: is missing'],
+    ['a missing section', (it) => Reflect.deleteProperty(it, 'node'), 'node.id: is missing'],
     ['an empty section', (it) => Object.assign(it, { peers: null }), 'peers: is empty'],
     ['a list for a mapping', (it) => Object.assign(it, { node: [] }), 'node: is a list'],
     [

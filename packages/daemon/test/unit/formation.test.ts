@@ -3,7 +3,15 @@ import { conflictOf, replacementObstacle } from '../../src/pki/replacement.ts';
 import { Turn } from '../../src/pki/turn.ts';
 import { courseOf } from '../../src/setup/formation.ts';
 
-const blank = (id, more = {}) => ({ kind: 'blank' as const, id, runId: '', mayForm: true, isTrial: false, members: 'abc', ...more });
+const blank = (id, more = {}) => ({
+  kind: 'blank' as const,
+  id,
+  runId: '',
+  mayForm: true,
+  isTrial: false,
+  members: 'abc',
+  ...more,
+});
 const member = (id, more = {}) => ({
   kind: 'member' as const,
   ...{ id, hasQuorum: false, knowsId: true, conflict: null },
@@ -23,9 +31,17 @@ describe('the course of a blank node', () => {
     ['one has another secret', [blank('b'), stranger('c')], { kind: 'wrong-secret' }],
     ['one has another list', [blank('b', { members: 'ab' })], { kind: 'wait' }],
     ['only one is in a trial', [blank('b', { isTrial: true })], { kind: 'wait' }],
-    ['one has a quorum', [silent('b'), member('c', { hasQuorum: true })], { kind: 'join', isOnlyMember: false }],
+    [
+      'one has a quorum',
+      [silent('b'), member('c', { hasQuorum: true })],
+      { kind: 'join', isOnlyMember: false },
+    ],
     ['one survives', [member('b'), blank('c')], { kind: 'join', isOnlyMember: true }],
-    ['the silent one may have gone on', [member('b'), silent('c')], { kind: 'wait', waitingFor: ['c'] }],
+    [
+      'the silent one may have gone on',
+      [member('b'), silent('c')],
+      { kind: 'wait', waitingFor: ['c'] },
+    ],
     ['two members have no quorum', [member('b'), member('c')], { kind: 'wait' }],
     [
       'any member reaches the old one',
@@ -42,7 +58,11 @@ describe('the course of a blank node', () => {
       const nodes = ids.map((id, at) => blank(id, kinds[(draw >> (2 * at)) & 3]));
       const seen = nodes.map((it, at) => ((draw >> (6 + at)) & 1 ? silent(it.id) : it));
       const founders = nodes.filter(
-        (own) => courseOf(own, seen.filter(({ id }) => id !== own.id)).kind === 'form',
+        (own) =>
+          courseOf(
+            own,
+            seen.filter(({ id }) => id !== own.id),
+          ).kind === 'form',
       );
       expect(founders.length).toBeLessThan(2);
       formed += founders.length;
@@ -62,15 +82,47 @@ describe('the replacement of b', () => {
 
   it.each([
     ['a pair', cluster([of('a', { vrrp: { default: 'MASTER' } }), of('b')]), facts, null],
-    ['a quorum', cluster([of('a'), of('b'), of('c')], true), { ...facts, isOnlyMember: false }, null],
+    [
+      'a quorum',
+      cluster([of('a'), of('b'), of('c')], true),
+      { ...facts, isOnlyMember: false },
+      null,
+    ],
     ['a lost majority', cluster([of('a'), of('b'), of('c')]), facts, /no quorum/],
-    ['a third node that may be a member', cluster([of('a'), of('b')]), { ...facts, isOnlyMember: false }, /no quorum/],
-    ['a survivor without a vote', cluster([of('a', { role: 'learner' }), of('b'), of('c')]), facts, /no quorum/],
-    ['a short silence', cluster([of('a'), of('b', { lastContactMs: 900 })]), facts, /only a moment/],
-    ['a survivor that has just started', cluster([of('a'), of('b', { lastContactMs: null })]), { ...facts, uptimeMs: 900 }, /only a moment/],
-    ['another MASTER', cluster([of('a', { vrrp: { default: 'BACKUP' } }), of('b')]), facts, /still have the VIPs/],
+    [
+      'a third node that may be a member',
+      cluster([of('a'), of('b')]),
+      { ...facts, isOnlyMember: false },
+      /no quorum/,
+    ],
+    [
+      'a survivor without a vote',
+      cluster([of('a', { role: 'learner' }), of('b'), of('c')]),
+      facts,
+      /no quorum/,
+    ],
+    [
+      'a short silence',
+      cluster([of('a'), of('b', { lastContactMs: 900 })]),
+      facts,
+      /only a moment/,
+    ],
+    [
+      'a survivor that has just started',
+      cluster([of('a'), of('b', { lastContactMs: null })]),
+      { ...facts, uptimeMs: 900 },
+      /only a moment/,
+    ],
+    [
+      'another MASTER',
+      cluster([of('a', { vrrp: { default: 'BACKUP' } }), of('b')]),
+      facts,
+      /still have the VIPs/,
+    ],
   ])('with %s', (_, status, known, obstacle) =>
-    expect(replacementObstacle(status, 'b', known)).toEqual(obstacle && expect.stringMatching(obstacle)),
+    expect(replacementObstacle(status, 'b', known)).toEqual(
+      obstacle && expect.stringMatching(obstacle),
+    ),
   );
 
   it.each([
@@ -80,9 +132,9 @@ describe('the replacement of b', () => {
     [{}, 'x:1', 'x:1', null],
     [{}, 'b:1', undefined, null],
   ])('that is %j, from %s, listed at %s', (old, address, listedAddress, conflict) =>
-    expect(conflictOf(cluster([of('a'), of('b', old)]), { id: 'b', address, listedAddress })).toEqual(
-      conflict && expect.stringMatching(conflict),
-    ),
+    expect(
+      conflictOf(cluster([of('a'), of('b', old)]), { id: 'b', address, listedAddress }),
+    ).toEqual(conflict && expect.stringMatching(conflict)),
   );
 });
 

@@ -17,11 +17,16 @@ function sharedOf(text: string, network: string): string {
   for (const key of ['fifo', 'trackFile']) file.deleteIn(['vrrp', key]);
   file.set('peers', { secretFile: `/${SECRET}` });
   file.set('api', { listen: '0.0.0.0' });
-  file.setIn(['cluster', 'members'], [1, 2].map((n) => ({ id: `fw${n}`, address: `${network}.${n}` })));
+  file.setIn(
+    ['cluster', 'members'],
+    [1, 2].map((n) => ({ id: `fw${n}`, address: `${network}.${n}` })),
+  );
   return String(file);
 }
 
-it('up upgrades and adopts a pair from the previous release, and renumbers it one firewall at a time', async ({ skip }) => {
+it('up upgrades and adopts a pair from the previous release, and renumbers it one firewall at a time', async ({
+  skip,
+}) => {
   skip(!(await hasCommit(commit)), 'this checkout lacks the commit');
   const older = await olderTree(commit);
   await withMachines({ firewalls: 2 }, async (cluster) => {
@@ -40,7 +45,8 @@ it('up upgrades and adopts a pair from the previous release, and renumbers it on
     await expect.poll(() => cluster.holder?.id).toBe('fw1');
 
     const [moves, pids] = [vipChanges(cluster), all.map(pidOf)];
-    for (const [at, it] of all.entries()) await it.namespace.ip([`address add 10.88.0.${at + 1}/24 dev eth2`]);
+    for (const [at, it] of all.entries())
+      await it.namespace.ip([`address add 10.88.0.${at + 1}/24 dev eth2`]);
     for (const it of all) {
       it.write(CONFIG, sharedOf(written, '10.88.0'));
       await up(it);

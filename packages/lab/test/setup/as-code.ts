@@ -53,7 +53,9 @@ export function described(cluster: Cluster, index: number, file: string): Operat
 }
 
 export async function up(machine: Operator, ...more: readonly string[]) {
-  return JSON.parse(await machine.raftwall('up', '--root', machine.root, '--yes', '--json', ...more));
+  return JSON.parse(
+    await machine.raftwall('up', '--root', machine.root, '--yes', '--json', ...more),
+  );
 }
 
 export const upAll = (machines: readonly Operator[], ...more: readonly string[]) =>
@@ -64,7 +66,11 @@ export async function expectGreen(machines: readonly Operator[]): Promise<void> 
     const troubles = async () => {
       const { health, members } = await it.client.status();
       const voters = members.filter(({ role }) => role !== 'learner').length;
-      return { voters, safe: health.sessionsSafe, problems: health.problems.map((it) => it.message) };
+      return {
+        voters,
+        safe: health.sessionsSafe,
+        problems: health.problems.map((it) => it.message),
+      };
     };
     await expect
       .poll(troubles, { interval: 300, timeout: 60_000 })
@@ -72,7 +78,10 @@ export async function expectGreen(machines: readonly Operator[]): Promise<void> 
   }
 }
 
-export async function expectNoChange(machines: readonly Operator[], ...more: readonly string[]): Promise<void> {
+export async function expectNoChange(
+  machines: readonly Operator[],
+  ...more: readonly string[]
+): Promise<void> {
   const unchanged = { changed: false, state: 'member', actions: [], files: [], next: [] };
   expect(await upAll(machines, ...more)).toMatchObject(machines.map(() => unchanged));
 }

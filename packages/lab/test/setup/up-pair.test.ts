@@ -1,17 +1,20 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { type Cluster, waitFor } from '../../src/index.ts';
+import { type Cluster, type Traffic, waitFor } from '../../src/index.ts';
 import { DROP_INVALID_INPUT } from '../../src/ruleset.ts';
 import { CONFIG, type Operator } from '../remedies/operator.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 import { described, expectGreen, expectNoChange, pidOf, sharedFile, up, upAll } from './as-code.ts';
 import { vipChanges } from './machine.ts';
 
-const step = sharedCluster({ firewalls: 2, rules: { extra: [DROP_INVALID_INPUT] } }, async () => undefined);
+const step = sharedCluster(
+  { firewalls: 2, rules: { extra: [DROP_INVALID_INPUT] } },
+  async () => undefined,
+);
 let all: Operator[];
-let traffic;
-let history;
+let traffic: Traffic;
+let history: string[];
 
 /** Sessions keep opening during `work`, and none is lost. */
 async function withoutLoss(cluster: Cluster, work: () => Promise<void>): Promise<void> {
@@ -36,10 +39,16 @@ async function expectKept(machine: Operator): Promise<void> {
 step('blank firewalls become a green pair by one command on both at once', async (cluster) => {
   all = [1, 2].map((n) => described(cluster, n, sharedFile(2)));
   const [fw1] = all;
-  expect(await up(fw1, '--dry-run')).toMatchObject({ changed: true, state: 'waiting', waitingFor: ['fw2'] });
+  expect(await up(fw1, '--dry-run')).toMatchObject({
+    changed: true,
+    state: 'waiting',
+    waitingFor: ['fw2'],
+  });
   expect(await fw1.isActive('raftwalld')).toBe(false);
 
-  expect(await upAll(all)).toMatchObject(all.map(({ id }) => ({ node: id, changed: true, state: 'member' })));
+  expect(await upAll(all)).toMatchObject(
+    all.map(({ id }) => ({ node: id, changed: true, state: 'member' })),
+  );
   await waitFor('fw1 has the VIPs', () => cluster.holder?.id === 'fw1' || null);
   await expectGreen(all);
   traffic = await cluster.openSessions({ sessions: 30 });
@@ -76,24 +85,33 @@ step('one command replaces the dead MASTER of a pair, which has no quorum', asyn
   await expectNoChange(all);
 });
 
-step('the member link is renumbered without a restart, after its old addresses are gone', async (cluster) => {
-  const [moves, pids] = [vipChanges(cluster), all.map(pidOf)];
-  await withoutLoss(cluster, async () => {
-    for (const [at, it] of all.entries()) {
-      await it.namespace.ip([`address del ${it.address}/24 dev eth2`, `address add 10.88.0.${at + 1}/24 dev eth2`]);
-      it.write(CONFIG, sharedFile(2, { network: '10.88.0' }));
-    }
-    expect(await up(all[1])).toMatchObject({ changed: true, next: ['Run raftwall up on fw1.'] });
-    expect(await up(all[0])).toMatchObject({ changed: true });
-    await expectGreen(all);
-  });
-  const { members } = await all[0].client.status();
-  expect(members.map(({ address }) => address).toSorted()).toEqual(['10.88.0.1:7650', '10.88.0.2:7650']);
-  expect(all.map(pidOf)).toEqual(pids);
-  expect(moves).toEqual([]);
-  await expectKept(all[1]);
-  await expectNoChange(all);
-});
+step(
+  'the member link is renumbered without a restart, after its old addresses are gone',
+  async (cluster) => {
+    const [moves, pids] = [vipChanges(cluster), all.map(pidOf)];
+    await withoutLoss(cluster, async () => {
+      for (const [at, it] of all.entries()) {
+        await it.namespace.ip([
+          `address del ${it.address}/24 dev eth2`,
+          `address add 10.88.0.${at + 1}/24 dev eth2`,
+        ]);
+        it.write(CONFIG, sharedFile(2, { network: '10.88.0' }));
+      }
+      expect(await up(all[1])).toMatchObject({ changed: true, next: ['Run raftwall up on fw1.'] });
+      expect(await up(all[0])).toMatchObject({ changed: true });
+      await expectGreen(all);
+    });
+    const { members } = await all[0].client.status();
+    expect(members.map(({ address }) => address).toSorted()).toEqual([
+      '10.88.0.1:7650',
+      '10.88.0.2:7650',
+    ]);
+    expect(all.map(pidOf)).toEqual(pids);
+    expect(moves).toEqual([]);
+    await expectKept(all[1]);
+    await expectNoChange(all);
+  },
+);
 
 step('a key that needs a restart is applied to one firewall at a time', async (cluster) => {
   const pids = all.map(pidOf);
@@ -107,7 +125,8 @@ step('a key that needs a restart is applied to one firewall at a time', async (c
   for (const [at, it] of all.entries()) expect(pidOf(it)).not.toBe(pids[at]);
   const runs = all.map((it) => {
     const lines = it.read('run/raftwalld.log').split('\n');
-    const timeOf = (text) => new Date(JSON.parse(lines.findLast((line) => line.includes(text))).time).getTime();
+    const timeOf = (text) =>
+      new Date(JSON.parse(lines.findLast((line) => line.includes(text))).time).getTime();
     return { stopMs: timeOf('"Shutting down"'), upMs: timeOf('"The node is up"') };
   });
   const [first, second] = runs.toSorted((a, b) => a.stopMs - b.stopMs);
@@ -120,7 +139,10 @@ step('a third firewall joins before the others have the new file', async (cluste
   await waitFor('fw1 has the VIPs', () => cluster.holder?.id === 'fw1' || null);
   await cluster.addFirewall();
   const fw3 = described(cluster, 3, file);
-  await fw3.namespace.ip([`address del ${fw3.address}/24 dev eth2`, 'address add 10.88.0.3/24 dev eth2']);
+  await fw3.namespace.ip([
+    `address del ${fw3.address}/24 dev eth2`,
+    'address add 10.88.0.3/24 dev eth2',
+  ]);
   const [moves, pids] = [vipChanges(cluster), all.map(pidOf)];
   await withoutLoss(cluster, async () => {
     expect(await up(fw3)).toMatchObject({ changed: true, state: 'member' });

@@ -3,14 +3,29 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { client, data, directory, inside, kill, log, path, RAFTWALL, spawnInside, start, wait } from './loopback-nodes.ts';
+import {
+  client,
+  data,
+  directory,
+  inside,
+  kill,
+  log,
+  path,
+  RAFTWALL,
+  spawnInside,
+  start,
+  wait,
+} from './loopback-nodes.ts';
 
-const RELAY = join(import.meta.dirname, 'relay.mjs');
+const RELAY = join(import.meta.dirname, '../support/relay.mjs');
 const [secret, newSecret] = [0, 1].map(() => randomBytes(32).toString('hex'));
 
 /** @param hosts The last byte of the address, by node. */
 function describe(n: number, text: string, hosts: Record<number, number>): void {
-  const members = Object.entries(hosts).map(([id, host]) => ({ id: `fw${id}`, address: `127.0.0.${host}` }));
+  const members = Object.entries(hosts).map(([id, host]) => ({
+    id: `fw${id}`,
+    address: `127.0.0.${host}`,
+  }));
   const file = {
     cluster: { name: 'edge', members },
     node: { id: `fw${n}` },
@@ -36,7 +51,10 @@ async function relayToFirst(mode: string) {
   await once(relay.stdout, 'data');
   const lines = () => readFileSync(capture, 'utf8').trim().split('\n');
   return {
-    seen: () => lines().map((line) => JSON.parse(line).text).join(''),
+    seen: () =>
+      lines()
+        .map((line) => JSON.parse(line).text)
+        .join(''),
     replay: () => inside([process.execPath, RELAY, `replay-${mode}`, ...args]).stdout,
   };
 }
@@ -54,8 +72,11 @@ it('with --root, the daemons form the cluster when they are started', async () =
     expect(JSON.parse(up(n).stdout)).toMatchObject({ changed: true, state: 'waiting' });
   }
   await Promise.all([start(2), start(1)]);
-  for (const n of [1, 2]) expect(JSON.parse(up(n).stdout)).toMatchObject({ changed: false, state: 'member' });
-  expect(readFileSync(data(2, 'pki/ca.pem'), 'utf8')).toBe(readFileSync(data(1, 'pki/ca.pem'), 'utf8'));
+  for (const n of [1, 2])
+    expect(JSON.parse(up(n).stdout)).toMatchObject({ changed: false, state: 'member' });
+  expect(readFileSync(data(2, 'pki/ca.pem'), 'utf8')).toBe(
+    readFileSync(data(1, 'pki/ca.pem'), 'utf8'),
+  );
 });
 
 it('a wrong secret is refused and logged, and nothing is written', async () => {
@@ -74,9 +95,13 @@ it('a man in the middle gets no answer from the member, even with a valid certif
   expect(new Set(proofs).size).toBe(2);
   expect(relay.seen()).not.toContain('"answer"');
   expectNoSecretIn(relay.seen());
-  expect(relay.replay().trim().split('\n').map((it) => JSON.parse(it))).toEqual(
-    proofs.map(() => ({ refusal: 'The secret is wrong.', isWrongSecret: true })),
-  );
+  expect(
+    relay
+      .replay()
+      .trim()
+      .split('\n')
+      .map((it) => JSON.parse(it)),
+  ).toEqual(proofs.map(() => ({ refusal: 'The secret is wrong.', isWrongSecret: true })));
 });
 
 it('a capture of a join has nothing to reuse', async () => {
@@ -95,7 +120,10 @@ it('a capture of a join has nothing to reuse', async () => {
 it('a new secret on one member ends the old one on all, also on one that was down', async () => {
   await kill(2);
   describe(1, newSecret, { 1: 1, 2: 2 });
-  expect(JSON.parse(up(1).stdout)).toMatchObject({ changed: true, next: ['Reload raftwalld for the secret'] });
+  expect(JSON.parse(up(1).stdout)).toMatchObject({
+    changed: true,
+    next: ['Reload raftwalld for the secret'],
+  });
   await kill(1);
   await Promise.all([start(1), start(2)]);
   for (const member of [1, 2]) {

@@ -2,10 +2,20 @@ import { expect, it } from 'vitest';
 import { CONFIG, Operator } from '../remedies/operator.ts';
 import { withMachines } from '../support/with-cluster.ts';
 import { expectGreen, expectNoChange, sharedFile, upAll, writeFiles } from './as-code.ts';
-import { expectUndisturbed, KEEPALIVED, keepalivedOfPair, runningPair, SCRIPT, trial } from './conntrackd-pair.ts';
+import {
+  expectUndisturbed,
+  KEEPALIVED,
+  keepalivedOfPair,
+  runningPair,
+  SCRIPT,
+  trial,
+} from './conntrackd-pair.ts';
 
 const writeKeepalived = (machine, isMaster) =>
-  machine.write(KEEPALIVED, keepalivedOfPair(machine.path(SCRIPT), `state BACKUP\n    priority ${isMaster ? 150 : 100}`));
+  machine.write(
+    KEEPALIVED,
+    keepalivedOfPair(machine.path(SCRIPT), `state BACKUP\n    priority ${isMaster ? 150 : 100}`),
+  );
 
 it('up --trial leaves conntrackd and keepalived alone, and trial accept leaves raftwall.yaml alone', () =>
   withMachines({ firewalls: 2 }, async (cluster) => {
@@ -16,7 +26,9 @@ it('up --trial leaves conntrackd and keepalived alone, and trial accept leaves r
     writeFiles(all[2], sharedFile(3, { more: 'node: { witness: true }\n' }));
     const originals = firewalls.map((it) => it.read(KEEPALIVED));
 
-    expect(await upAll(all, '--trial')).toMatchObject(all.map(() => ({ state: 'member', files: [] })));
+    expect(await upAll(all, '--trial')).toMatchObject(
+      all.map(() => ({ state: 'member', files: [] })),
+    );
     await all[0].waitForVoters(['fw1', 'fw2', 'fw3']);
     await expectNoChange(all);
     for (const it of firewalls) {

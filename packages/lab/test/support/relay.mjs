@@ -21,17 +21,25 @@ function relay(client) {
     ['server', server, client],
   ]) {
     source.on('data', (bytes) =>
-      appendFileSync(capture, `${JSON.stringify({ connection, side, text: bytes.toString('latin1') })}\n`),
+      appendFileSync(
+        capture,
+        `${JSON.stringify({ connection, side, text: bytes.toString('latin1') })}\n`,
+      ),
     );
     source.pipe(target);
   }
 }
 
 async function replay() {
-  const chunks = readFileSync(capture, 'utf8').trim().split('\n').map((it) => JSON.parse(it));
+  const chunks = readFileSync(capture, 'utf8')
+    .trim()
+    .split('\n')
+    .map((it) => JSON.parse(it));
   for (const id of [...new Set(chunks.map((it) => it.connection))].slice(0, 10)) {
     const sent = chunks.filter((it) => it.connection === id && it.side === 'client');
-    const socket = dial().setEncoding('latin1').setTimeout(2_000, () => socket.destroy());
+    const socket = dial()
+      .setEncoding('latin1')
+      .setTimeout(2_000, () => socket.destroy());
     socket.on('data', (text) => process.stdout.write(text));
     socket.write(sent.map((it) => it.text).join(''), 'latin1');
     await new Promise((resolve) => socket.on('close', resolve));
