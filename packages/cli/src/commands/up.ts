@@ -58,7 +58,11 @@ async function setUpBlank(blank: BlankPlan, run: Up): Promise<void> {
     const next = site.services === null ? stepsWithoutServices(site) : [];
     return await concludeWaiting(shown, course, next, run);
   }
-  const hasJoined = await awaitCluster(site.config, course.kind === 'join' ? joinMs : meetMs, report);
+  const hasJoined = await awaitCluster(
+    site.config,
+    course.kind === 'join' ? joinMs : meetMs,
+    report,
+  );
   const last = hasJoined ? null : await unlessJoined(site.config, checkedCourse(site));
   if (last === null) return await finishJoin(blank.actions, run);
   const state = await daemonState(site.config);

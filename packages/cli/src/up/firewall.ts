@@ -137,7 +137,9 @@ async function awaitReadiness(execution: Execution): Promise<string | null> {
   const own = members.find(({ id }) => id === node);
   const isTracked =
     execution.machine.isKeepalivedRunning && Object.keys(own?.vrrpPriorities ?? {}).length > 0;
-  const isDrained = health.planned?.some((it) => /^(drain|maintenance)$/.test(it.kind) && it.member === node);
+  const isDrained = health.planned?.some(
+    (it) => /^(drain|maintenance)$/.test(it.kind) && it.member === node,
+  );
   const isSettled = joinFailure === undefined && (isTracked || isDrained);
   return isSettled ? null : await waitUntilReady(execution);
 }

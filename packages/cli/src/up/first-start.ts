@@ -45,12 +45,16 @@ export async function awaitCluster(
  * For a check that fails on a member, although the node may join at any moment.
  * @returns Null if it has failed, and the node has joined.
  */
-export async function unlessJoined<Result>(config: DaemonConfig, check: Promise<Result>): Promise<Result | null> {
+export async function unlessJoined<Result>(
+  config: DaemonConfig,
+  check: Promise<Result>,
+): Promise<Result | null> {
   try {
     return await check;
   } catch (error) {
     const { dataDir } = config.node;
-    const mayBeStarting = existsSync(localKeysFile(dataDir)) && (await daemonState(config)).kind !== 'waiting';
+    const mayBeStarting =
+      existsSync(localKeysFile(dataDir)) && (await daemonState(config)).kind !== 'waiting';
     if (mayBeStarting && (await holdsWithin(logMsMax, () => hasRaftLog(dataDir)))) return null;
     throw error;
   }
