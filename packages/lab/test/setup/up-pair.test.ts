@@ -60,9 +60,6 @@ step('blank firewalls become a green pair by one command on both at once', async
 
   await fw1.client.applySettings('capture: { filter: { ignoreProtocols: [sctp] } }');
   await fw1.raftwall('api-token', 'create');
-  const { events } = await all[1].client.timeline();
-  history = events.filter(({ node }) => node === 'fw2').map(({ message }) => message);
-  expect(history.length).toBeGreaterThan(0);
 });
 
 step('one command replaces the dead MASTER of a pair, which has no quorum', async (cluster) => {
@@ -72,6 +69,9 @@ step('one command replaces the dead MASTER of a pair, which has no quorum', asyn
   await waitFor('fw2 has the VIPs', () => cluster.holder?.id === 'fw2' || null);
   await withoutLoss(cluster, async () => {
     expect(await up(fw2)).toMatchObject({ changed: false, state: 'member' });
+    const { events } = await fw2.client.timeline();
+    history = events.map(({ message }) => message).filter((it) => /started|settings/.test(it));
+    expect(history.length).toBeGreaterThan(1);
     for (const name of ['etc', 'var', 'run']) rmSync(old.path(name), { recursive: true });
     mkdirSync(join(machine.directory, 'keepalived'), { recursive: true });
     await machine.powerOn();
