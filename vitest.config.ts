@@ -188,6 +188,7 @@ export default defineConfig({
       lab('moves', ['moves/**/*.test.ts']),
       lab('ended', ['ended/**/*.test.ts']),
       lab('setup', ['setup/**/*.test.ts']),
+      lab('alerts', ['alerts/**/*.test.ts']),
       lab('remedies', ['remedies/**/*.test.ts']),
       lab('sites', ['sites/**/*.test.ts']),
       lab('routed', ['routed/**/*.test.ts']),

@@ -1,781 +1,1124 @@
+# Most tests compare all firing alerts, so a second alert for the same cause fails them.
 rule_files: [raftwall-alerts.yml]
 evaluation_interval: 30s
 tests:
   - name: RaftwallDown fires
     interval: 30s
     input_series:
-      - { series: 'up{job="raftwall",instance="fw1"}', values: "0x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallDown
-        exp_alerts:
-          - exp_labels: { severity: critical, job: raftwall, instance: fw1 }
-            exp_annotations:
-              summary: "raftwalld does not answer on fw1"
-              description: "Prometheus could not scrape the daemon for 30 s. The kernel keeps forwarding, but this node cannot take over."
-              runbook: docs/operations/runbook.md#raftwalldown
+      - { series: 'up{job="raftwall",instance="fw1:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: &firing sum without (alertstate) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallDown",severity="critical",job="raftwall",instance="fw1:7680",member="fw1:7680"}'
+            value: 1
   - name: RaftwallDown is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'up{job="raftwall",instance="fw1"}', values: "1x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallDown, exp_alerts: [] }
+      - { series: 'up{job="raftwall",instance="fw1:7680"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallNoQuorum fires
     interval: 30s
     input_series:
-      - series: 'raftwall_problem{instance="fw1",code="no-quorum",severity="error"}'
-        values: "1x40"
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallNoQuorum
-        exp_alerts:
-          - exp_labels: { severity: critical, instance: fw1 }
-            exp_annotations:
-              summary: "fw1 has no quorum"
-              description: "This node cannot commit new flows, so a failover can lose them. `raftwall status` shows each member's connection error."
-              runbook: docs/operations/runbook.md#raftwallnoquorum
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="no-quorum",severity="error"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallNoQuorum",severity="critical",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallNoQuorum is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_quorum{instance="fw1"}', values: "1x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallNoQuorum, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_quorum{instance="fw1:7680"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallNoActiveNode fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_active{group="default",instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_active{group="default",instance="fw2"}', values: "0x40" }
-      - series: 'raftwall_problem{instance="fw1",code="no-active-node",severity="error"}'
-        values: "1x40"
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallNoActiveNode
-        exp_alerts:
-          - exp_labels: { group: default, severity: critical }
-            exp_annotations:
-              summary: "No node is active"
-              description: "Flows are not being replicated, so a failover now would lose the new ones."
-              runbook: docs/operations/runbook.md#raftwallnoactivenode
+      - { series: 'raftwall_active{group="default",instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_active{group="default",instance="fw2:7680"}', values: 0x40 }
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="no-active-node",severity="error"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallNoActiveNode",severity="critical",group="default"}'
+            value: 1
   - name: RaftwallNoActiveNode is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_active{group="default",instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_active{group="default",instance="fw2"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallNoActiveNode, exp_alerts: [] }
+      - { series: 'raftwall_active{group="default",instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_active{group="default",instance="fw2:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallNoStandby fires
     interval: 30s
     input_series:
-      - series: 'raftwall_problem{instance="fw1",code="no-standby",severity="error"}'
-        values: "1x40"
-      - series: 'raftwall_problem{instance="fw2",code="no-standby",severity="error"}'
-        values: "1x40"
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallNoStandby
-        exp_alerts:
-          - exp_labels: { severity: critical }
-            exp_annotations:
-              summary: "No standby can take over"
-              description: "Only the active node is ready. If it fails, established connections break."
-              runbook: docs/operations/runbook.md#raftwallnostandby
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="no-standby",severity="error"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw2:7680",code="no-standby",severity="error"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallNoStandby",severity="critical"}'
+            value: 1
   - name: RaftwallNoStandby is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_ready{instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_ready{instance="fw2"}', values: "1x40" }
-      - { series: 'raftwall_active{group="default",instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_active{group="default",instance="fw2"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallNoStandby, exp_alerts: [] }
+      - { series: 'raftwall_ready{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_ready{instance="fw2:7680"}', values: 1x40 }
+      - { series: 'raftwall_active{group="default",instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_active{group="default",instance="fw2:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallCoverageLow fires
     interval: 30s
     input_series:
-      - series: 'raftwall_problem{instance="fw1",code="flows-not-replicated",severity="error"}'
-        values: "1x40"
-      - { series: 'raftwall_planned_changes{instance="fw1"}', values: "0x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallCoverageLow
-        exp_alerts:
-          - exp_labels: { severity: warning }
-            exp_annotations:
-              summary: "Some flows would not survive a failover"
-              description: "More than 1 % of the forwarded flows are not replicated. `raftwall doctor` names them."
-              runbook: docs/operations/runbook.md#raftwallcoveragelow
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="flows-not-replicated",severity="error"}'
+        values: 0x40
+      - { series: 'raftwall_planned_changes{instance="fw1:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallCoverageLow",severity="critical"}'
+            value: 1
   - name: RaftwallCoverageLow is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "1x14 0 1x25" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
+      - { series: 'raftwall_coverage_ratio{instance="fw1:7680"}', values: 1x14 0 1x25 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallSyncUnprotected fires
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_sync_unprotected_flows_total{instance="fw1",reason="deadline"}',
-          values: "0x17 1x22",
-        }
-      - series: 'raftwall_problem{instance="fw1",code="sync-unprotected",severity="warning",member="fw1"}'
-        values: "1x40"
-      - series: 'raftwall_problem{instance="fw2",code="sync-unprotected",severity="warning",member="fw1"}'
-        values: "1x40"
-      - { series: 'raftwall_member_reachable{instance="fw2",member="fw1"}', values: "1x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallSyncUnprotected
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1, reason: deadline }
-            exp_annotations:
-              summary: "fw1 opened flows in mode sync before they were replicated"
-              description: "A failover could have lost them. The reason is deadline."
-              runbook: docs/operations/runbook.md#raftwallsyncunprotected
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_sync_unprotected_flows_total{instance="fw1:7680",reason="deadline"}'
+        values: 0x17 1x22
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="sync-unprotected",severity="warning",member="fw1"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw2:7680",code="sync-unprotected",severity="warning",member="fw1"}'
+        values: 0x40
+      - { series: 'raftwall_member_reachable{instance="fw2:7680",member="fw1"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallSyncUnprotected",severity="warning",reason="deadline",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallSyncUnprotected is silent on a healthy cluster
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_sync_unprotected_flows_total{instance="fw1",reason="deadline"}',
-          values: "3x40",
-        }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallSyncUnprotected, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_sync_unprotected_flows_total{instance="fw1:7680",reason="deadline"}'
+        values: 3x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallAsymmetricTraffic fires
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_problem{instance="fw1",code="asymmetric-traffic",severity="error",member="fw2"}',
-          values: "1x40",
-        }
-      - {
-          series: 'raftwall_problem{instance="fw2",code="asymmetric-traffic",severity="error",member="fw2"}',
-          values: "1x40",
-        }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallAsymmetricTraffic
-        exp_alerts:
-          - exp_labels: { severity: critical, level: error, member: fw2 }
-            exp_annotations:
-              summary: "Asymmetric traffic passes fw2, but replication.asymmetric is not set"
-              description: "New sessions on such paths do not open. `raftwall status` names an example."
-              runbook: docs/operations/runbook.md#raftwallasymmetrictraffic
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="asymmetric-traffic",severity="error",member="fw2"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw2:7680",code="asymmetric-traffic",severity="error",member="fw2"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallAsymmetricTraffic",severity="critical",level="error",member="fw2"}'
+            value: 1
   - name: RaftwallAsymmetricTraffic is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_forwarding{instance="fw2"}', values: "1x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallAsymmetricTraffic, exp_alerts: [] }
+      - { series: 'raftwall_forwarding{instance="fw2:7680"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallNotReady fires
     interval: 30s
     input_series:
-      - series: 'raftwall_problem{instance="fw1",code="not-ready",severity="error",member="fw1"}'
-        values: "1x40"
-      - series: 'raftwall_problem{instance="fw2",code="member-not-ready",severity="error",member="fw1"}'
-        values: "1x40"
-      - { series: 'raftwall_member_reachable{instance="fw2",member="fw1"}', values: "1x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallNotReady
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "fw1 is not ready"
-              description: "Its kernel is not in sync with the table, or lacks capacity or rules. `raftwall status` names the reason."
-              runbook: docs/operations/runbook.md#raftwallnotready
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="not-ready",severity="error",member="fw1"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw2:7680",code="member-not-ready",severity="error",member="fw1"}'
+        values: 0x40
+      - { series: 'raftwall_member_reachable{instance="fw2:7680",member="fw1"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallNotReady",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallNotReady is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_ready{instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallNotReady, exp_alerts: [] }
+      - { series: 'raftwall_ready{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_witness{instance="fw1:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallSplitVip fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_split_vip{group="default",instance="fw1"}', values: "1x40" }
-      - series: 'raftwall_problem{instance="fw1",code="split-brain",severity="error"}'
-        values: "1x40"
-      - series: 'raftwall_problem{instance="fw2",code="split-brain",severity="error"}'
-        values: "1x40"
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallSplitVip
-        exp_alerts:
-          - exp_labels: { group: default, severity: critical, instance: fw1 }
-            exp_annotations:
-              summary: "Split brain: two firewalls are VRRP MASTER"
-              description: "fw1 reports a second MASTER. VRRP advertisements are blocked."
-              runbook: docs/operations/runbook.md#raftwallsplitvip
+      - { series: 'raftwall_split_vip{group="default",instance="fw1:7680"}', values: 1x40 }
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="split-brain",severity="error"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw2:7680",code="split-brain",severity="error"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallSplitVip",severity="critical"}'
+            value: 1
   - name: RaftwallSplitVip is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_split_vip{group="default",instance="fw1"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallSplitVip, exp_alerts: [] }
+      - { series: 'raftwall_split_vip{group="default",instance="fw1:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallCertificateExpires fires
     interval: 30s
     input_series:
-      - series: 'raftwall_problem{instance="fw1",code="certificate-expiring",severity="warning",member="fw1"}'
-        values: "1x40"
-      - series: 'raftwall_problem{instance="fw2",code="certificate-expiring",severity="warning",member="fw1"}'
-        values: "1x40"
-      - { series: 'raftwall_member_reachable{instance="fw2",member="fw1"}', values: "1x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallCertificateExpires
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "A certificate of fw1 expires within 30 days, or has expired"
-              description: "Members refuse each other without a valid one. Certificates that were issued together expire together."
-              runbook: docs/operations/runbook.md#raftwallcertificateexpires
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="certificate-expiring",severity="warning",member="fw1"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw2:7680",code="certificate-expiring",severity="warning",member="fw1"}'
+        values: 0x40
+      - { series: 'raftwall_member_reachable{instance="fw2:7680",member="fw1"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallCertificateExpires",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallCertificateExpires is silent on a healthy cluster
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_certificate_end_timestamp_seconds{instance="fw1"}',
-          values: "71280000x40",
-        }
-      - { series: 'raftwall_certificate_end_timestamp_seconds{instance="without"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallCertificateExpires, exp_alerts: [] }
+      - series: 'raftwall_certificate_end_timestamp_seconds{instance="fw1:7680"}'
+        values: 71280000x40
+      - { series: 'raftwall_certificate_end_timestamp_seconds{instance="without"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallMemberUnreachable fires
     interval: 30s
     input_series:
-      # fw3 is cut off and alive: it reaches nobody either.
-      - { series: 'raftwall_member_reachable{instance="fw1",member="fw2"}', values: "1x40" }
-      - { series: 'raftwall_member_reachable{instance="fw1",member="fw3"}', values: "0x40" }
-      - { series: 'raftwall_member_reachable{instance="fw2",member="fw1"}', values: "1x40" }
-      - { series: 'raftwall_member_reachable{instance="fw2",member="fw3"}', values: "0x40" }
-      - { series: 'raftwall_member_reachable{instance="fw3",member="fw1"}', values: "0x40" }
-      - { series: 'raftwall_member_reachable{instance="fw3",member="fw2"}', values: "0x40" }
-      - series: 'raftwall_problem{instance="fw1",code="member-unreachable",severity="error",member="fw3"}'
-        values: "1x40"
-      - series: 'raftwall_problem{instance="fw3",code="member-unreachable",severity="error",member="fw1"}'
-        values: "1x40"
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallMemberUnreachable
-        exp_alerts:
-          - exp_labels: { severity: warning, member: fw3 }
-            exp_annotations:
-              summary: "No node can reach member fw3"
-              description: "Another failure may cost the quorum. `raftwall status` shows the connection error."
-              runbook: docs/operations/runbook.md#raftwallmemberunreachable
+      - { series: 'raftwall_member_reachable{instance="fw1:7680",member="fw2"}', values: 1x40 }
+      - { series: 'raftwall_member_reachable{instance="fw1:7680",member="fw3"}', values: 0x40 }
+      - { series: 'raftwall_member_reachable{instance="fw2:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_member_reachable{instance="fw2:7680",member="fw3"}', values: 0x40 }
+      - { series: 'raftwall_member_reachable{instance="fw3:7680",member="fw1"}', values: 0x40 }
+      - { series: 'raftwall_member_reachable{instance="fw3:7680",member="fw2"}', values: 0x40 }
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="member-unreachable",severity="error",member="fw3"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw3:7680",code="member-unreachable",severity="error",member="fw1"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallMemberUnreachable",severity="warning",member="fw3"}'
+            value: 1
   - name: RaftwallMemberUnreachable is silent on a healthy cluster
     interval: 30s
     input_series:
-      # One link is down, and fw3 is reached by the other.
-      - { series: 'raftwall_member_reachable{instance="fw1",member="fw3"}', values: "0x40" }
-      - { series: 'raftwall_member_reachable{instance="fw2",member="fw3"}', values: "1x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallMemberUnreachable, exp_alerts: [] }
+      - { series: 'raftwall_member_reachable{instance="fw1:7680",member="fw3"}', values: 0x40 }
+      - { series: 'raftwall_member_reachable{instance="fw2:7680",member="fw3"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallLeaderChanges fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_raft_leader_changes_total{instance="fw1"}', values: "0+1x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallLeaderChanges
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "The leader changes too often, as seen by fw1"
-              description: "More than five changes of leader in ten minutes: the network or a disk is slower than the election timeout."
-              runbook: docs/operations/runbook.md#raftwallleaderchanges
+      - { series: 'raftwall_raft_leader_changes_total{instance="fw1:7680"}', values: 0+1x40 }
+      - { series: 'raftwall_raft_transfers_total{instance="fw1:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallLeaderChanges",severity="warning"}'
+            value: 1
   - name: RaftwallLeaderChanges is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_raft_leader_changes_total{instance="fw1"}', values: "3x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallLeaderChanges, exp_alerts: [] }
+      - { series: 'raftwall_raft_leader_changes_total{instance="fw1:7680"}', values: 0+1x40 }
+      - { series: 'raftwall_raft_transfers_total{instance="fw1:7680"}', values: 0+1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallCommitSlow fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1",le="0.1"}', values: "0x40" }
-      - {
-          series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1",le="0.25"}',
-          values: "0+10x40",
-        }
-      - {
-          series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1",le="+Inf"}',
-          values: "0+10x40",
-        }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallCommitSlow
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "Commits are slow on fw1"
-              description: "The slowest 1 % of commits take more than 100 ms."
-              runbook: docs/operations/runbook.md#raftwallcommitslow
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1:7680",le="0.1"}'
+        values: 0x40
+      - series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1:7680",le="0.25"}'
+        values: 0+10x40
+      - series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1:7680",le="+Inf"}'
+        values: 0+10x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallCommitSlow",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallCommitSlow is silent on a healthy cluster
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1",le="0.1"}',
-          values: "0+10x40",
-        }
-      - {
-          series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1",le="0.25"}',
-          values: "0+10x40",
-        }
-      - {
-          series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1",le="+Inf"}',
-          values: "0+10x40",
-        }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallCommitSlow, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1:7680",le="0.1"}'
+        values: 0+10x40
+      - series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1:7680",le="0.25"}'
+        values: 0+10x40
+      - series: 'raftwall_raft_proposal_seconds_bucket{instance="fw1:7680",le="+Inf"}'
+        values: 0+10x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallLoopLate fires
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1",le="0.1"}',
-          values: "0x40",
-        }
-      - {
-          series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1",le="0.25"}',
-          values: "0+10x40",
-        }
-      - {
-          series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1",le="+Inf"}',
-          values: "0+10x40",
-        }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallLoopLate
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "The main loop of fw1 is late"
-              description: "Timers run more than 100 ms late: the firewall is short of CPU, which delays replication and elections."
-              runbook: docs/operations/runbook.md#raftwalllooplate
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1:7680",le="0.1"}'
+        values: 0x40
+      - series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1:7680",le="0.25"}'
+        values: 0+10x40
+      - series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1:7680",le="+Inf"}'
+        values: 0+10x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallLoopLate",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallLoopLate is silent on a healthy cluster
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1",le="0.1"}',
-          values: "0+10x40",
-        }
-      - {
-          series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1",le="0.25"}',
-          values: "0+10x40",
-        }
-      - {
-          series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1",le="+Inf"}',
-          values: "0+10x40",
-        }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallLoopLate, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1:7680",le="0.1"}'
+        values: 0+10x40
+      - series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1:7680",le="0.25"}'
+        values: 0+10x40
+      - series: 'raftwall_raft_loop_delay_seconds_bucket{instance="fw1:7680",le="+Inf"}'
+        values: 0+10x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallDiskSlow fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_log_append_seconds_bucket{instance="fw1",le="0.1"}', values: "0x40" }
-      - {
-          series: 'raftwall_log_append_seconds_bucket{instance="fw1",le="0.25"}',
-          values: "0+10x40",
-        }
-      - {
-          series: 'raftwall_log_append_seconds_bucket{instance="fw1",le="+Inf"}',
-          values: "0+10x40",
-        }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallDiskSlow
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "The disk of fw1 is slow"
-              description: "The slowest 1 % of log writes take more than 100 ms."
-              runbook: docs/operations/runbook.md#raftwalldiskslow
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_log_append_seconds_bucket{instance="fw1:7680",le="0.1"}'
+        values: 0x40
+      - series: 'raftwall_log_append_seconds_bucket{instance="fw1:7680",le="0.25"}'
+        values: 0+10x40
+      - series: 'raftwall_log_append_seconds_bucket{instance="fw1:7680",le="+Inf"}'
+        values: 0+10x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallDiskSlow",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallDiskSlow is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_log_append_seconds_bucket{instance="fw1",le="0.1"}', values: "0+10x40" }
-      - {
-          series: 'raftwall_log_append_seconds_bucket{instance="fw1",le="0.25"}',
-          values: "0+10x40",
-        }
-      - {
-          series: 'raftwall_log_append_seconds_bucket{instance="fw1",le="+Inf"}',
-          values: "0+10x40",
-        }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallDiskSlow, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_log_append_seconds_bucket{instance="fw1:7680",le="0.1"}'
+        values: 0+10x40
+      - series: 'raftwall_log_append_seconds_bucket{instance="fw1:7680",le="0.25"}'
+        values: 0+10x40
+      - series: 'raftwall_log_append_seconds_bucket{instance="fw1:7680",le="+Inf"}'
+        values: 0+10x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
+  - name: Two slow writes during a boot are no slow disk
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_quorum{instance="fw1:7680"}', values: 1x40 }
+      - series: 'raftwall_log_append_seconds_bucket{instance="fw1:7680",le="0.1"}'
+        values: 0+20x40
+      - series: 'raftwall_log_append_seconds_bucket{instance="fw1:7680",le="0.25"}'
+        values: 0+20x5 122+20x34
+      - series: 'raftwall_log_append_seconds_bucket{instance="fw1:7680",le="+Inf"}'
+        values: 0+20x5 122+20x34
+    promql_expr_test:
+      - { expr: *firing, eval_time: 4m, exp_samples: [] }
+      - { expr: *firing, eval_time: 5m, exp_samples: [] }
+      - { expr: *firing, eval_time: 6m, exp_samples: [] }
+      - { expr: *firing, eval_time: 7m, exp_samples: [] }
   - name: RaftwallSnapshotFailing fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_raft_snapshot_failures_total{instance="fw1"}', values: "0+1x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallSnapshotFailing
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "Snapshots fail on fw1"
-              description: "More than three snapshots or transfers failed in 15 minutes: the log cannot be compacted, or a member cannot catch up."
-              runbook: docs/operations/runbook.md#raftwallsnapshotfailing
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_raft_snapshot_failures_total{instance="fw1:7680"}', values: 0+1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallSnapshotFailing",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallSnapshotFailing is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_raft_snapshot_failures_total{instance="fw1"}', values: "3x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallSnapshotFailing, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_raft_snapshot_failures_total{instance="fw1:7680"}', values: 3x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallTablesDiffer fires
     interval: 30s
     input_series:
-      - series: 'raftwall_problem{instance="fw1",code="tables-differ",severity="error",member="fw1"}'
-        values: "1x40"
-      - series: 'raftwall_problem{instance="fw2",code="tables-differ",severity="error",member="fw1"}'
-        values: "1x40"
-      - { series: 'raftwall_member_reachable{instance="fw2",member="fw1"}', values: "1x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallTablesDiffer
-        exp_alerts:
-          - exp_labels: { severity: critical, instance: fw1 }
-            exp_annotations:
-              summary: "The table of fw1 differs from that of the active node"
-              description: "Two members have different tables at the same log index. This is a bug, or faulty memory."
-              runbook: docs/operations/runbook.md#raftwalltablesdiffer
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="tables-differ",severity="error",member="fw1"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw2:7680",code="tables-differ",severity="error",member="fw1"}'
+        values: 0x40
+      - { series: 'raftwall_member_reachable{instance="fw2:7680",member="fw1"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallTablesDiffer",severity="critical",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallTablesDiffer is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_table_digests_different_total{instance="fw1"}', values: "3x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallTablesDiffer, exp_alerts: [] }
+      - { series: 'raftwall_table_digests_different_total{instance="fw1:7680"}', values: 3x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallKernelLag fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_applied_index{instance="fw1"}', values: "20000x40" }
-      - { series: 'raftwall_kernel_index{instance="fw1"}', values: "5000x40" }
-      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallKernelLag
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "The kernel of fw1 lags behind the table"
-              description: "More than 10,000 entries are not in the kernel yet."
-              runbook: docs/operations/runbook.md#raftwallkernellag
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_applied_index{instance="fw1:7680"}', values: 20000x40 }
+      - { series: 'raftwall_kernel_index{instance="fw1:7680"}', values: 5000x40 }
+      - { series: 'raftwall_witness{instance="fw1:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallKernelLag",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallKernelLag is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_applied_index{instance="fw1"}', values: "20000x40" }
-      - { series: 'raftwall_kernel_index{instance="fw1"}', values: "19990x40" }
-      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallKernelLag, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_applied_index{instance="fw1:7680"}', values: 20000x40 }
+      - { series: 'raftwall_kernel_index{instance="fw1:7680"}', values: 19990x40 }
+      - { series: 'raftwall_witness{instance="fw1:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallKernelLag is silent about a witness
     interval: 30s
     input_series:
-      - { series: 'raftwall_applied_index{instance="fw3"}', values: "20000x40" }
-      - { series: 'raftwall_kernel_index{instance="fw3"}', values: "0x40" }
-      - { series: 'raftwall_witness{instance="fw3"}', values: "1x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallKernelLag, exp_alerts: [] }
+      - { series: 'up{instance="fw3:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw3:7680",member="fw3"}', values: 1x40 }
+      - { series: 'raftwall_applied_index{instance="fw3:7680"}', values: 20000x40 }
+      - { series: 'raftwall_kernel_index{instance="fw3:7680"}', values: 0x40 }
+      - { series: 'raftwall_witness{instance="fw3:7680"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallKernelNearlyFull fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_kernel_entries{instance="fw1"}', values: "90x40" }
-      - { series: 'raftwall_kernel_entries_max{instance="fw1"}', values: "100x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallKernelNearlyFull
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "The connection-tracking table of fw1 is nearly full"
-              description: "It is above 85 % of its limit. At 90 %, no more flows are injected and the node is not ready."
-              runbook: docs/operations/runbook.md#raftwallkernelnearlyfull
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_kernel_entries{instance="fw1:7680"}', values: 90x40 }
+      - { series: 'raftwall_kernel_entries_max{instance="fw1:7680"}', values: 100x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallKernelNearlyFull",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallKernelNearlyFull is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_kernel_entries{instance="fw1"}', values: "50x40" }
-      - { series: 'raftwall_kernel_entries_max{instance="fw1"}', values: "100x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallKernelNearlyFull, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_kernel_entries{instance="fw1:7680"}', values: 50x40 }
+      - { series: 'raftwall_kernel_entries_max{instance="fw1:7680"}', values: 100x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallTableFull fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_capture_table_full_total{instance="fw1"}', values: "0x10 0+100x30" }
-      - series: 'raftwall_problem{instance="fw1",code="table-full",severity="error"}'
-        values: "1x17 stale"
-      - series: 'raftwall_problem{instance="fw2",code="table-full",severity="error"}'
-        values: "1x17 stale"
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallTableFull
-        exp_alerts:
-          - exp_labels: { severity: critical, instance: fw1 }
-            exp_annotations:
-              summary: "The flow table is full on fw1"
-              description: "New flows are not replicated, so a failover would lose them. They are added when others have closed."
-              runbook: docs/operations/runbook.md#raftwalltablefull
+      - series: 'raftwall_capture_table_full_total{instance="fw1:7680"}'
+        values: 0x10 0+100x30
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="table-full",severity="error"}'
+        values: 0x17 stale
+      - series: 'raftwall_root_problem{instance="fw2:7680",code="table-full",severity="error"}'
+        values: 0x17 stale
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallTableFull",severity="critical"}'
+            value: 1
   - name: RaftwallTableFull is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_capture_table_full_total{instance="fw1"}', values: "500x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallTableFull, exp_alerts: [] }
+      - { series: 'raftwall_capture_table_full_total{instance="fw1:7680"}', values: 500x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallTableNearlyFull fires
     interval: 30s
     input_series:
-      - series: 'raftwall_problem{instance="fw1",code="table-nearly-full",severity="warning"}'
-        values: "1x40"
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallTableNearlyFull
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "The flow table is nearly full on fw1"
-              description: "It is above 85 % of its limit. At the limit, new flows are not replicated."
-              runbook: docs/operations/runbook.md#raftwalltablenearlyfull
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="table-nearly-full",severity="warning"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallTableNearlyFull",severity="warning"}'
+            value: 1
   - name: RaftwallTableNearlyFull is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_flows{instance="fw1"}', values: "850000x40" }
-      - { series: 'raftwall_flows_max{instance="fw1"}', values: "1000000x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallTableNearlyFull, exp_alerts: [] }
+      - { series: 'raftwall_flows{instance="fw1:7680"}', values: 850000x40 }
+      - { series: 'raftwall_flows_max{instance="fw1:7680"}', values: 1000000x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallKernelRefuses fires
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_kernel_failures_total{instance="fw1",errno="ENOMEM"}',
-          values: "0+60x40",
-        }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallKernelRefuses
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "The kernel of fw1 refuses commands"
-              description: "More than one command per second fails with an error other than EEXIST or ENOENT."
-              runbook: docs/operations/runbook.md#raftwallkernelrefuses
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_kernel_failures_total{instance="fw1:7680",errno="ENOMEM"}'
+        values: 0+60x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallKernelRefuses",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallKernelRefuses is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_kernel_failures_total{instance="fw1",errno="ENOMEM"}', values: "3x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallKernelRefuses, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_kernel_failures_total{instance="fw1:7680",errno="ENOMEM"}'
+        values: 3x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallUncommittedOld fires
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_oldest_uncommitted_seconds{group="default",instance="fw1"}',
-          values: "5x40",
-        }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallUncommittedOld
-        exp_alerts:
-          - exp_labels: { group: default, severity: critical, instance: fw1 }
-            exp_annotations:
-              summary: "Captured flows of fw1 do not commit"
-              description: "The oldest captured change has waited for more than 2 s."
-              runbook: docs/operations/runbook.md#raftwalluncommittedold
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_oldest_uncommitted_seconds{group="default",instance="fw1:7680"}'
+        values: 5x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallUncommittedOld",severity="critical",group="default",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallUncommittedOld is silent on a healthy cluster
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_oldest_uncommitted_seconds{group="default",instance="fw1"}',
-          values: "0.01x40",
-        }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallUncommittedOld, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_oldest_uncommitted_seconds{group="default",instance="fw1:7680"}'
+        values: 0.01x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallOverruns fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_kernel_event_overruns_total{instance="fw1"}', values: "0+1x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallOverruns
-        exp_alerts:
-          - exp_labels: { severity: warning, instance: fw1 }
-            exp_annotations:
-              summary: "The kernel drops events on fw1"
-              description: "More than three overruns in ten minutes. A resync repairs each of them, but costs CPU."
-              runbook: docs/operations/runbook.md#raftwalloverruns
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_kernel_event_overruns_total{instance="fw1:7680"}', values: 0+1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallOverruns",severity="warning",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallOverruns is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_kernel_event_overruns_total{instance="fw1"}', values: "3x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallOverruns, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_kernel_event_overruns_total{instance="fw1:7680"}', values: 3x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallProblem fires
     interval: 30s
     input_series:
-      - {
-          series: 'raftwall_problem{instance="fw1",code="keepalived-stopped",severity="error",member="fw3"}',
-          values: "1x40",
-        }
-      - {
-          series: 'raftwall_problem{instance="fw2",code="keepalived-stopped",severity="error",member="fw3"}',
-          values: "1x40",
-        }
-      - {
-          series: 'raftwall_problem{instance="fw1",code="two-voters",severity="warning"}',
-          values: "1x40",
-        }
-      - {
-          series: 'raftwall_problem{instance="fw1",code="no-quorum",severity="error"}',
-          values: "1x40",
-        }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallProblem
-        exp_alerts:
-          - exp_labels: { severity: critical, level: error, code: keepalived-stopped, member: fw3 }
-            exp_annotations:
-              summary: "fw3 has the problem keepalived-stopped"
-              description: "`raftwall status` shows the cause and the remedy."
-              runbook: docs/operations/troubleshooting.md#keepalived-stopped
-          - exp_labels: { severity: warning, level: warning, code: two-voters }
-            exp_annotations:
-              summary: "The cluster has the problem two-voters"
-              description: "`raftwall status` shows the cause and the remedy."
-              runbook: docs/operations/troubleshooting.md#two-voters
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="keepalived-stopped",severity="error",member="fw3"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw2:7680",code="keepalived-stopped",severity="error",member="fw3"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="two-voters",severity="warning"}'
+        values: 0x40
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="no-quorum",severity="error"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallProblem",severity="critical",level="error",code="keepalived-stopped",member="fw3"}'
+            value: 1
+          - labels: '{alertname="RaftwallProblem",severity="warning",level="warning",code="two-voters"}'
+            value: 1
+          - labels: '{alertname="RaftwallNoQuorum",severity="critical",instance="fw1:7680",member="fw1"}'
+            value: 1
   - name: RaftwallProblem is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_ready{instance="fw1"}', values: "1x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallProblem, exp_alerts: [] }
+      - { series: 'raftwall_ready{instance="fw1:7680"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: A trial raises no alert about readiness
     interval: 30s
     input_series:
-      - { series: 'raftwall_trial{instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_ready{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_active{instance="fw1",group="default"}', values: "1x40" }
-      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_applied_index{instance="fw1"}', values: "20000x40" }
-      - { series: 'raftwall_kernel_index{instance="fw1"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 19m, alertname: RaftwallNotReady, exp_alerts: [] }
-      - { eval_time: 19m, alertname: RaftwallNoStandby, exp_alerts: [] }
-      - { eval_time: 19m, alertname: RaftwallCoverageLow, exp_alerts: [] }
-      - { eval_time: 19m, alertname: RaftwallKernelLag, exp_alerts: [] }
+      - { series: 'up{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_node_info{instance="fw1:7680",member="fw1"}', values: 1x40 }
+      - { series: 'raftwall_trial{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_witness{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_ready{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_active{instance="fw1:7680",group="default"}', values: 1x40 }
+      - { series: 'raftwall_coverage_ratio{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_applied_index{instance="fw1:7680"}', values: 20000x40 }
+      - { series: 'raftwall_kernel_index{instance="fw1:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 19m
+        exp_samples: []
   - name: A trial raises no alert about the verdict
     interval: 30s
     input_series:
-      - { series: 'raftwall_trial{instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_trial{instance="fw3"}', values: "0x40" }
-      - { series: 'raftwall_witness{instance="fw3"}', values: "1x40" }
-      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
-      - series: 'raftwall_problem{instance="fw1",code="flows-not-replicated",severity="error"}'
-        values: "1x40"
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallSessionsUnsafe, exp_alerts: [] }
-      - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
+      - { series: 'raftwall_trial{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_witness{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_trial{instance="fw3:7680"}', values: 0x40 }
+      - { series: 'raftwall_witness{instance="fw3:7680"}', values: 1x40 }
+      - { series: 'raftwall_sessions_safe{instance="fw1:7680"}', values: 0x40 }
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="flows-not-replicated",severity="error"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallSessionsUnsafe fires
     interval: 30s
     input_series:
-      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_quorum{instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_planned_changes{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_trial{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_trial{instance="fw2"}', values: "1x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallSessionsUnsafe
-        exp_alerts:
-          - exp_labels: { severity: critical }
-            exp_annotations:
-              summary: "A failure now may lose sessions"
-              description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
-              runbook: docs/operations/runbook.md#raftwallsessionsunsafe
+      - { series: 'raftwall_sessions_safe{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_quorum{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_planned_changes{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_trial{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_trial{instance="fw2:7680"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallSessionsUnsafe",severity="critical"}'
+            value: 1
   - name: RaftwallSessionsUnsafe fires on a lone witness
     interval: 30s
     input_series:
-      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_quorum{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_trial{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_witness{instance="fw1"}', values: "1x40" }
-    alert_rule_test:
-      - eval_time: 10m
-        alertname: RaftwallSessionsUnsafe
-        exp_alerts:
-          - exp_labels: { severity: critical }
-            exp_annotations:
-              summary: "A failure now may lose sessions"
-              description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
-              runbook: docs/operations/runbook.md#raftwallsessionsunsafe
+      - { series: 'raftwall_sessions_safe{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_quorum{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_trial{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_witness{instance="fw1:7680"}', values: 1x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallSessionsUnsafe",severity="critical"}'
+            value: 1
   - name: RaftwallSessionsUnsafe is silent on a healthy cluster
     interval: 30s
     input_series:
-      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_quorum{instance="fw1"}', values: "1x40" }
-      # fw3 is cut off, and the others still protect the sessions.
-      - { series: 'raftwall_sessions_safe{instance="fw3"}', values: "0x40" }
-      - { series: 'raftwall_quorum{instance="fw3"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallSessionsUnsafe, exp_alerts: [] }
+      - { series: 'raftwall_sessions_safe{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_quorum{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_sessions_safe{instance="fw3:7680"}', values: 0x40 }
+      - { series: 'raftwall_quorum{instance="fw3:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: Unproven sessions raise no critical alert
     interval: 30s
     input_series:
-      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_sessions_unproven{instance="fw1"}', values: "1x20 0x20" }
-      - { series: 'raftwall_quorum{instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_sessions_safe{instance="fw3"}', values: "0x40" }
-      - { series: 'raftwall_sessions_unproven{instance="fw3"}', values: "0x40" }
-      - { series: 'raftwall_quorum{instance="fw3"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallSessionsUnsafe, exp_alerts: [] }
-      - eval_time: 15m
-        alertname: RaftwallSessionsUnsafe
-        exp_alerts:
-          - exp_labels: { severity: critical }
-            exp_annotations:
-              summary: "A failure now may lose sessions"
-              description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
-              runbook: docs/operations/runbook.md#raftwallsessionsunsafe
+      - { series: 'raftwall_sessions_safe{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_sessions_unproven{instance="fw1:7680"}', values: 1x20 0x20 }
+      - { series: 'raftwall_quorum{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_sessions_safe{instance="fw3:7680"}', values: 0x40 }
+      - { series: 'raftwall_sessions_unproven{instance="fw3:7680"}', values: 0x40 }
+      - { series: 'raftwall_quorum{instance="fw3:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - labels: '{alertname="RaftwallSessionsUnsafe",severity="critical"}'
+            value: 1
   - name: Planned work raises no alert
     interval: 30s
     input_series:
-      - { series: 'raftwall_planned_changes{instance="fw1"}', values: "1x40" }
-      - { series: 'raftwall_sessions_safe{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_quorum{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_ready{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_witness{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "0x40" }
-      - { series: 'raftwall_active{instance="fw1",group="default"}', values: "0x40" }
-      - { series: 'raftwall_member_reachable{instance="fw1",member="fw2"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallSessionsUnsafe, exp_alerts: [] }
-      - { eval_time: 10m, alertname: RaftwallNoQuorum, exp_alerts: [] }
-      - { eval_time: 10m, alertname: RaftwallNoActiveNode, exp_alerts: [] }
-      - { eval_time: 10m, alertname: RaftwallNoStandby, exp_alerts: [] }
-      - { eval_time: 10m, alertname: RaftwallNotReady, exp_alerts: [] }
-      - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
-      - { eval_time: 10m, alertname: RaftwallMemberUnreachable, exp_alerts: [] }
+      - { series: 'raftwall_planned_changes{instance="fw1:7680"}', values: 1x40 }
+      - { series: 'raftwall_sessions_safe{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_quorum{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_ready{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_witness{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_coverage_ratio{instance="fw1:7680"}', values: 0x40 }
+      - { series: 'raftwall_active{instance="fw1:7680",group="default"}', values: 0x40 }
+      - { series: 'raftwall_member_reachable{instance="fw1:7680",member="fw2"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallCoverageLow is silent about flows that the filter excludes
     interval: 30s
     input_series:
-      - series: 'raftwall_problem{instance="fw1",code="flows-not-replicated",severity="warning"}'
-        values: "1x40"
-      - { series: 'raftwall_coverage_ratio{instance="fw1"}', values: "0.8x40" }
-      - { series: 'raftwall_planned_changes{instance="fw1"}', values: "0x40" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftwallCoverageLow, exp_alerts: [] }
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="flows-not-replicated",severity="warning"}'
+        values: 0x40
+      - { series: 'raftwall_coverage_ratio{instance="fw1:7680"}', values: 0.8x40 }
+      - { series: 'raftwall_planned_changes{instance="fw1:7680"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: []
   - name: RaftwallSplitVip fires without a quorum, when no MASTER is fenced
     interval: 30s
     input_series:
-      - series: 'raftwall_problem{instance="fw1",code="split-brain",severity="error"}'
-        values: "1x40"
-      - { series: 'raftwall_split_vip{instance="fw1",group="default"}', values: "0x40" }
+      - series: 'raftwall_root_problem{instance="fw1:7680",code="split-brain",severity="error"}'
+        values: 0x40
+      - { series: 'raftwall_split_vip{instance="fw1:7680",group="default"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallSplitVip",severity="critical"}'
+            value: 1
+  - name: RaftwallFailover fires
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+        values: 1x40
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw2"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+        values: 1x40
+      - series: 'raftwall_unplanned_failover_age_seconds{job="raftwall",cluster="edge",instance="edge-fw2",group="default",epoch="2",member="fw1",to="fw2",cause="node-lost"}'
+        values: _x4 5+30x19 stale
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - labels: '{alertname="RaftwallFailover",severity="critical",job="raftwall",cluster="edge",group="default",epoch="2",member="fw1",to="fw2",cause="node-lost"}'
+            value: 1
+      - expr: *firing
+        eval_time: 8m
+        exp_samples: []
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RaftwallFailover
+        exp_alerts:
+          - exp_labels:
+              {
+                severity: critical,
+                job: raftwall,
+                cluster: edge,
+                group: default,
+                epoch: "2",
+                member: fw1,
+                to: fw2,
+                cause: node-lost,
+              }
+            exp_annotations:
+              summary: "edge: Unplanned failover from fw1 to fw2"
+              description: "The cause is node-lost. This alert lasts for five minutes, or until fw1 answers again. `raftwall events` has the details."
+              members: fw1
+              runbook: docs/operations/runbook.md#raftwallfailover
+              runbook_url: file:///usr/share/doc/raftwall/operations/runbook.md#raftwallfailover
+  - name: RaftwallFailover is silent on a healthy cluster
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+        values: 1x40
+      - series: 'raftwall_failovers_total{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 0x3 1x3 2x30
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples: []
+  - name: RaftwallFailover lasts while the former MASTER is down, and so keeps inhibiting RaftwallDown
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw1"}', values: 1x3 0x29 1x20 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+        values: 1x3 stale _x29 1x20
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw2"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+        values: 1x40
+      - series: 'raftwall_unplanned_failover_age_seconds{job="raftwall",cluster="edge",instance="edge-fw2",group="default",epoch="2",member="fw1",to="fw2",cause="node-lost"}'
+        values: _x4 5+30x19 stale
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 16m
+        exp_samples:
+          - labels: '{alertname="RaftwallFailover",severity="critical",job="raftwall",cluster="edge",group="default",epoch="2",member="fw1",to="fw2",cause="node-lost"}'
+            value: 1
+          - labels: '{alertname="RaftwallDown",severity="critical",job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+            value: 1
+      - expr: *firing
+        eval_time: 17m
+        exp_samples: []
+  - name: A dead standby of a pair raises one alert, with its name
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+        values: 1x40
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw2"}', values: 1x3 0x36 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+        values: 1x3 stale
+      - series: 'raftwall_quorum{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x3 0x36
+      - series: 'raftwall_sessions_safe{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x3 0x36
+      - series: 'raftwall_member_reachable{job="raftwall",cluster="edge",instance="edge-fw1",member="fw2"}'
+        values: 1x3 0x36
+      - series: 'raftwall_oldest_uncommitted_seconds{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 0x3 30+30x36
+      - series: 'raftwall_root_problem{job="raftwall",cluster="edge",instance="edge-fw1",code="member-unreachable",severity="error",member="fw2"}'
+        values: _x4 1x36
+      - series: 'raftwall_problem{job="raftwall",cluster="edge",instance="edge-fw1",code="no-quorum",severity="error"}'
+        values: _x4 1x36
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - labels: '{alertname="RaftwallDown",severity="critical",job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+            value: 1
+      - expr: *firing
+        eval_time: 19m
+        exp_samples:
+          - labels: '{alertname="RaftwallDown",severity="critical",job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+            value: 1
+  - name: A dead member link of a pair is critical, and hides the lack of a quorum
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+        values: 1x40
+      - series: 'raftwall_quorum{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x3 0x36
+      - series: 'raftwall_sessions_safe{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x3 0x36
+      - series: 'raftwall_member_reachable{job="raftwall",cluster="edge",instance="edge-fw1",member="fw2"}'
+        values: 1x3 0x36
+      - series: 'raftwall_oldest_uncommitted_seconds{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 0x3 30+30x36
+      - series: 'raftwall_root_problem{job="raftwall",cluster="edge",instance="edge-fw1",code="member-unreachable",severity="error",member="fw2"}'
+        values: _x4 1x36
+      - series: 'raftwall_problem{job="raftwall",cluster="edge",instance="edge-fw1",code="no-quorum",severity="error"}'
+        values: _x4 1x36
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallMemberUnreachable",severity="critical",job="raftwall",cluster="edge",member="fw2"}'
+            value: 1
+  - name: Maintenance silences that member of that cluster, until its deadline
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+        values: 1x40
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw2"}', values: 1x3 0x36 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+        values: 1x3 stale
+      - series: 'raftwall_quorum{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x3 0x36
+      - series: 'raftwall_sessions_safe{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x3 0x36
+      - series: 'raftwall_member_reachable{job="raftwall",cluster="edge",instance="edge-fw1",member="fw2"}'
+        values: 1x3 0x36
+      - series: 'raftwall_oldest_uncommitted_seconds{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 0x3 30+30x36
+      - series: 'raftwall_maintenance_remaining_seconds{job="raftwall",cluster="edge",instance="edge-fw1",member="fw2"}'
+        values: 600-30x19 stale
+      - { series: 'up{job="raftwall",cluster="core",instance="core-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="core",instance="core-fw1",member="fw1"}'
+        values: 1x40
+      - { series: 'up{job="raftwall",cluster="core",instance="core-fw2"}', values: 1x3 0x36 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="core",instance="core-fw2",member="fw2"}'
+        values: 1x3 stale
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallDown",severity="critical",job="raftwall",cluster="core",instance="core-fw2",member="fw2"}'
+            value: 1
+      - expr: *firing
+        eval_time: 12m
+        exp_samples:
+          - labels: '{alertname="RaftwallDown",severity="critical",job="raftwall",cluster="core",instance="core-fw2",member="fw2"}'
+            value: 1
+          - labels: '{alertname="RaftwallDown",severity="critical",job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+            value: 1
+  - name: The return of the other member of a pair raises no late alert
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+        values: 1x40
+      - series: 'raftwall_quorum{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 0x5 1x34
+      - series: 'raftwall_member_reachable{job="raftwall",cluster="edge",instance="edge-fw1",member="fw2"}'
+        values: 0x5 1x34
+      - series: 'raftwall_maintenance_remaining_seconds{job="raftwall",cluster="edge",instance="edge-fw1",member="fw2"}'
+        values: 600-30x5 stale
+      - series: 'raftwall_raft_leader_changes_total{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 0+1x7 7x32
+      - series: 'raftwall_raft_transfers_total{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 0x40
+      - series: 'raftwall_raft_proposal_seconds_bucket{job="raftwall",cluster="edge",instance="edge-fw1",le="0.1"}'
+        values: 0x40
+      - series: 'raftwall_raft_proposal_seconds_bucket{job="raftwall",cluster="edge",instance="edge-fw1",le="0.25"}'
+        values: 0x5 9x34
+      - series: 'raftwall_raft_proposal_seconds_bucket{job="raftwall",cluster="edge",instance="edge-fw1",le="+Inf"}'
+        values: 0x5 9x34
+      - series: 'raftwall_problem{job="raftwall",cluster="edge",instance="edge-fw1",code="sync-unprotected",severity="warning",member="fw1"}'
+        values: 1x15 stale
+      - series: 'raftwall_root_problem{job="raftwall",cluster="edge",instance="edge-fw1",code="sync-unprotected",severity="warning",member="fw1"}'
+        values: 1x15 stale
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 7m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 11m
+        exp_samples: []
+  - name: A drain, a trial or a quorum in one cluster does not hide that another is unsafe
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="core",instance="core-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="core",instance="core-fw1",member="fw1"}'
+        values: 1x40
+      - { series: 'up{job="raftwall",cluster="core",instance="core-fw2"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="core",instance="core-fw2",member="fw2"}'
+        values: 1x40
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw3"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw3",member="fw3"}'
+        values: 1x40
+      - series: 'raftwall_sessions_safe{job="raftwall",cluster="core",instance="core-fw1"}'
+        values: 0x40
+      - series: 'raftwall_quorum{job="raftwall",cluster="core",instance="core-fw1"}'
+        values: 0x40
+      - series: 'raftwall_sessions_safe{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x40
+      - series: 'raftwall_quorum{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x40
+      - series: 'raftwall_planned_changes{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x40
+      - series: 'raftwall_trial{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x40
+    external_labels: { raftwall_manual: "https://wiki.example/raftwall" }
     alert_rule_test:
       - eval_time: 10m
-        alertname: RaftwallSplitVip
+        alertname: RaftwallSessionsUnsafe
         exp_alerts:
-          - exp_labels: { severity: critical, instance: fw1 }
+          - exp_labels: { severity: critical, job: raftwall, cluster: core }
             exp_annotations:
-              summary: "Split brain: two firewalls are VRRP MASTER"
-              description: "fw1 reports a second MASTER. VRRP advertisements are blocked."
-              runbook: docs/operations/runbook.md#raftwallsplitvip
+              summary: "core: A failure now may lose sessions"
+              description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
+              members: fw1, fw2
+              runbook: docs/operations/runbook.md#raftwallsessionsunsafe
+              runbook_url: https://wiki.example/raftwall/operations/runbook.md#raftwallsessionsunsafe
+  - name: A member of the same name in another cluster does not count as reachable
+    interval: 30s
+    input_series:
+      - series: 'raftwall_root_problem{job="raftwall",cluster="core",instance="core-fw1",code="member-unreachable",severity="error",member="fw2"}'
+        values: 0x40
+      - series: 'raftwall_member_reachable{job="raftwall",cluster="edge",instance="edge-fw1",member="fw2"}'
+        values: 1x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallMemberUnreachable",severity="warning",job="raftwall",cluster="core",member="fw2"}'
+            value: 1
+  - name: Clusters may differ only in their job
+    interval: 30s
+    input_series:
+      - { series: 'up{job="site-a",instance="fw"}', values: 1x3 0x36 }
+      - series: 'raftwall_node_info{job="site-a",instance="fw",member="fw2"}'
+        values: 1x3 stale
+      - series: 'raftwall_maintenance_remaining_seconds{job="site-b",instance="fw",member="fw2"}'
+        values: 900x40
+      - { series: 'up{job="node",instance="fw"}', values: 0x40 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallDown",severity="critical",job="site-a",instance="fw",member="fw2"}'
+            value: 1
+  - name: A target that has a new member has the new name
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw2"}', values: 1x9 0x30 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+        values: 1x3 stale
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw2",member="fw4"}'
+        values: _x4 1x5 stale
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallDown",severity="critical",job="raftwall",cluster="edge",instance="edge-fw2",member="fw4"}'
+            value: 1
+  - name: A cause that puts sessions at risk is critical, and replaces RaftwallSessionsUnsafe
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw2"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+        values: 1x40
+      - series: 'raftwall_root_problem{job="raftwall",cluster="edge",instance="edge-fw2",code="not-ready",severity="error",member="fw2"}'
+        values: 1x40
+      - series: 'raftwall_problem{job="raftwall",cluster="edge",instance="edge-fw2",code="no-standby",severity="error"}'
+        values: 1x40
+      - series: 'raftwall_sessions_safe{job="raftwall",cluster="edge",instance="edge-fw2"}'
+        values: 0x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallNotReady",severity="critical",job="raftwall",cluster="edge",instance="edge-fw2",member="fw2"}'
+            value: 1
+  - name: The problem sessions-unproven is one warning
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+        values: 1x40
+      - series: 'raftwall_root_problem{job="raftwall",cluster="edge",instance="edge-fw1",code="sessions-unproven",severity="warning"}'
+        values: 0x40
+      - series: 'raftwall_sessions_safe{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 0x40
+      - series: 'raftwall_sessions_unproven{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x40
+      - series: 'raftwall_quorum{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallProblem",severity="warning",job="raftwall",cluster="edge",code="sessions-unproven",level="warning"}'
+            value: 1
+  - name: A scrape in the moment without a leader raises no alert
+    interval: 30s
+    input_series:
+      - { series: 'up{job="raftwall",cluster="edge",instance="edge-fw1"}', values: 1x40 }
+      - series: 'raftwall_node_info{job="raftwall",cluster="edge",instance="edge-fw1",member="fw1"}'
+        values: 1x40
+      - series: 'raftwall_leader{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x9 0 1x29
+      - series: 'raftwall_quorum{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x9 0 1x29
+      - series: 'raftwall_sessions_safe{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x9 0 1x29
+      - series: 'raftwall_coverage_ratio{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x9 0 1x29
+      - series: 'raftwall_ready{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x9 0 1x29
+      - series: 'raftwall_active{job="raftwall",cluster="edge",instance="edge-fw1"}'
+        values: 1x9 0 1x29
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 5m30s
+        exp_samples: []
+      - expr: *firing
+        eval_time: 7m
+        exp_samples: []
+  - name: A member of 0.5.0 with the scrape job of 0.5.0 still raises alerts
+    interval: 30s
+    input_series:
+      - { series: 'raftwall_quorum{job="raftwall",instance="fw1:7680"}', values: 0x40 }
+      - series: 'raftwall_problem{job="raftwall",instance="fw1:7680",code="no-quorum",severity="error"}'
+        values: 1x40
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - labels: '{alertname="RaftwallNoQuorum",severity="critical",job="raftwall",instance="fw1:7680",member="fw1:7680"}'
+            value: 1

@@ -133,6 +133,8 @@ export const longParts = {
     { name: 'setup', alone: ['planned-work'] },
     { name: 'release', alone: ['stored-data'] },
     { name: 'remedies' },
+    // A busy machine raises real alerts about its disk and its CPU.
+    { name: 'alerts', tools: ['monitoring'], alone: true },
     { name: 'dashboard', alone: ['packages/dashboard'] },
   ],
   endure: [

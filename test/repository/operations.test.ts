@@ -53,20 +53,34 @@ describe('alert rules', () => {
     expect(sections.map(([, name]) => name).sort()).toEqual(inRunbook.sort());
     for (const name of inRunbook) {
       expect(alerts).toContain(`runbook: docs/operations/runbook.md#${name.toLowerCase()}\n`);
+      expect(alerts).toContain(`}}/operations/runbook.md#${name.toLowerCase()}'\n`);
+    }
+  });
+
+  it('are all that the inhibit rules name, and those stay within a cluster', () => {
+    const [, ...rules] = read('deploy/prometheus/raftwall-alertmanager.yml').split('- source_');
+    expect(rules).not.toEqual([]);
+    for (const rule of rules) {
+      expect(rule).toContain('equal: [job, cluster');
+      const names = [...rule.matchAll(/"Raftwall\(?([\w|]+)/g)].flatMap(([, it = '']) =>
+        it.split('|'),
+      );
+      for (const name of names) expect(alertNames).toContain(`Raftwall${name}`);
     }
   });
 
   it('use only metrics that exist', () => {
     const existing = existingSeries();
     const expressions = [...alerts.matchAll(/^ +expr: (.*)$/gm)].map(([, text = '']) => text);
-    expect(expressions).toHaveLength(alertNames.length);
+    expect(expressions).toHaveLength(alerts.match(/- (alert|record): /g)!.length);
     for (const name of expressions.flatMap(metricsIn)) expect(existing).toContain(name);
   });
 });
 
 interface Panel {
   readonly title: string;
-  readonly targets?: readonly { readonly expr: string }[];
+  readonly type: string;
+  readonly targets?: readonly { readonly expr: string; readonly instant?: boolean }[];
 }
 
 describe('the Grafana dashboard', () => {
@@ -74,6 +88,16 @@ describe('the Grafana dashboard', () => {
     readonly panels: readonly Panel[];
     readonly templating: { readonly list: readonly { readonly query: string }[] };
   };
+
+  it('shows the present state in its single values, and one cluster in every panel', () => {
+    for (const { title, type, targets = [] } of panels) {
+      for (const { expr, instant } of targets) {
+        if (type === 'stat') expect(instant, title).toBe(true);
+        for (const selector of expr.match(/\{.*?\}/g)!)
+          expect(selector).toContain('cluster="$cluster"');
+      }
+    }
+  });
 
   it('uses only metrics that exist, each panel at least one', () => {
     const existing = existingSeries();

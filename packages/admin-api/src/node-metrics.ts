@@ -144,6 +144,15 @@ export function registerNodeMetrics(registry: Registry, node: Pick<AdminPort, 's
     });
   }
   new Gauge({
+    name: 'raftwall_node_info',
+    help: "Always 1; member is this node's id",
+    labelNames: ['member'],
+    registers: [registry],
+    collect() {
+      this.set({ member: node.status().node }, 1);
+    },
+  });
+  new Gauge({
     name: 'raftwall_member_reachable',
     help: '1 if the member is reachable from this node',
     labelNames: ['member'],

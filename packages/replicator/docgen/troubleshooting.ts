@@ -24,7 +24,7 @@ const aboutReports = `## Where and when problems appear
 - \`GET /v1/status\` has \`health.problems\`.
 - \`GET /readyz?strict=true\` returns 503 while this node is not ready or has an error.
 - The log has one line when a problem begins, and one when it ends. The field \`problem\` has the code. Problems that come and go with the traffic are not logged, nor are those during a shutdown.
-- The metric is \`raftwall_problem{code,severity,member}\`. The alert is \`RaftwallProblem\`, unless the entry names another.
+- The metric is \`raftwall_problem{code,severity,member}\`. The alert is \`RaftwallProblem\`, unless the entry names another. A problem that is the consequence of another one raises no alert.
 
 A healthy cluster has some problems for a moment, for example during an election. These are shown only if they last: most after 1 to 3 seconds, and all within 10. The field \`health.sessionsSafe\` does not wait. It is false as soon as a check finds a risk.
 

@@ -8,9 +8,11 @@ export { prepareRules } from './flows/replication-rules.ts';
 export { forwardingStandbys } from './health/facts/traffic.ts';
 export { alarmKey } from './health/judge/alarms.ts';
 export { healthOf } from './health/judge/judge.ts';
+export { rootProblemsOf } from './health/judge/root-problems.ts';
 export { handshakeLevels, refusalOfReport } from './health/older-release.ts';
 export { type HealthCode, problem, problemKinds } from './health/registry/problems.ts';
 export { plainText } from './health/report.ts';
+export type { UnplannedFailover } from './health/unplanned-failovers.ts';
 export {
   Checkpointer,
   type CheckpointerOptions,

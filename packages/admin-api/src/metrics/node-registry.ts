@@ -1,4 +1,4 @@
-import type { AdminPort, ReplicatorCounters } from '@raftwall/replicator';
+import type { AdminPort, ReplicatorCounters, UnplannedFailover } from '@raftwall/replicator';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { registerNodeMetrics } from '../node-metrics.ts';
 import { registerReplicatorMetrics } from '../replicator-metrics.ts';
@@ -12,7 +12,7 @@ import { RAFT_METRICS } from './raft-metrics.ts';
 import { registerSharedStateMetrics } from './shared-state-metrics.ts';
 import { CHECKPOINT_METRICS, LOG_METRICS, SNAPSHOT_METRICS } from './storage-metrics.ts';
 import { registerTableMetrics, type TableUsage } from './table-metrics.ts';
-import { TakeoverMetrics } from './takeover-metrics.ts';
+import { registerUnplannedFailovers, TakeoverMetrics } from './takeover-metrics.ts';
 import { TRANSPORT_METRICS } from './transport-metrics.ts';
 
 /** Metrics of prom-client that are left out. */
@@ -33,6 +33,8 @@ export interface Observed {
   readonly counters: ReplicatorCounters | null;
   /** Null leaves out the sizes of the table. */
   readonly tableUsage: (() => TableUsage) | null;
+  /** Default: none. */
+  readonly unplannedFailovers?: () => readonly UnplannedFailover[];
 }
 
 /** All metrics of one node: those that its parts count by, and those that are read from it. */
@@ -58,13 +60,14 @@ export class NodeRegistry {
   }
 
   /** Adds what is read from the node; once. */
-  observe({ node, counters, tableUsage }: Observed): void {
+  observe({ node, counters, tableUsage, unplannedFailovers = () => [] }: Observed): void {
     registerNodeMetrics(this.registry, node);
     registerCoverageMetrics(this.registry, node);
     registerProblemMetrics(this.registry, node);
     registerProofMetrics(this.registry, node);
     registerSharedStateMetrics(this.registry, node);
     new TakeoverMetrics(this.registry, node);
+    registerUnplannedFailovers(this.registry, node, unplannedFailovers);
     if (counters !== null) registerReplicatorMetrics(this.registry, counters);
     if (tableUsage !== null) registerTableMetrics(this.registry, tableUsage);
   }

@@ -1,4 +1,4 @@
-import type { AdminPort, NodeEvent, NodeStatus } from '@raftwall/replicator';
+import type { AdminPort, NodeEvent, NodeStatus, UnplannedFailover } from '@raftwall/replicator';
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import { DURATION_SECONDS } from './described-metrics.ts';
 
@@ -59,6 +59,25 @@ export class TakeoverMetrics {
     this.#seconds.observe((this.#nowMs() - this.#masterSinceMs) / 1000);
     this.#masterSinceMs = null;
   }
+}
+
+/** A counter would miss the first failover of a series, and name no member. */
+export function registerUnplannedFailovers(
+  registry: Registry,
+  node: Pick<AdminPort, 'status'>,
+  failovers: () => readonly UnplannedFailover[],
+): void {
+  new Gauge({
+    name: 'raftwall_unplanned_failover_age_seconds',
+    help: 'Time since this node took the traffic from that member without a transfer, a drain, a shutdown or a failback, also without a quorum; absent after 10 minutes',
+    labelNames: ['group', 'epoch', 'member', 'to', 'cause'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const { group, epoch, from, cause, ageMs } of failovers())
+        this.set({ group, epoch, member: from, to: node.status().node, cause }, ageMs / 1000);
+    },
+  });
 }
 
 function registerVrrpState(registry: Registry, node: Pick<AdminPort, 'status'>): void {

@@ -52,6 +52,21 @@ const LimitSchema = Type.Object(
   { additionalProperties: false },
 );
 
+const DrainQuerySchema = Type.Object({
+  persistent: Type.Optional(
+    Type.Boolean({ description: 'Stay drained after a restart or a reboot.' }),
+  ),
+  forSeconds: Type.Optional(
+    Type.Integer({
+      minimum: 1,
+      maximum: maintenanceSecondsMax,
+      description:
+        'Announce maintenance, which raises no alerts. The drain ends after this time, or when the node is ready after a reboot. It overrides `persistent`.',
+    }),
+  ),
+  force: ForceSchema,
+});
+
 const DrainedSchema = Type.Object({ drained: Type.Boolean() });
 
 const ReconciledSchema = Type.Object({
@@ -83,20 +98,7 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
       schema: {
         operationId: 'drain',
         summary: 'Move traffic and leadership off this node until `undrain` or a restart',
-        querystring: Type.Object({
-          persistent: Type.Optional(
-            Type.Boolean({ description: 'Stay drained after a restart or a reboot.' }),
-          ),
-          forSeconds: Type.Optional(
-            Type.Integer({
-              minimum: 1,
-              maximum: maintenanceSecondsMax,
-              description:
-                'Announce maintenance, which raises no alerts. The drain ends after this time, or when the node is ready after a reboot. It overrides `persistent`.',
-            }),
-          ),
-          force: ForceSchema,
-        }),
+        querystring: DrainQuerySchema,
         response: { 200: DrainedSchema },
       },
     },

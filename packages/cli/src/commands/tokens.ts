@@ -7,7 +7,6 @@ import { jsonText, table } from '../output/table.ts';
 import { durationSeconds } from '../times.ts';
 
 const ttlSecondsMax = 30 * 86_400;
-const prometheusCaFile = '/etc/prometheus/raftwall-ca.pem';
 
 const revokeAgain = 'Run the command again when that is fixed.';
 const createAgain =
@@ -71,17 +70,18 @@ export function createApiToken(name: string, options: ApiTokenOptions): Run {
   return async (context) => {
     const existing = replace ? await context.client.listApiTokens() : [];
     const role = options.role ?? existing.find((it) => it.name === name)?.role ?? 'reader';
+    const { cluster } = await context.client.status();
     const created = await context.client.createApiToken(name, role, { replace });
     const { members, token, caFile } = created;
     const urls = members.flatMap(({ url }) => url ?? []);
     if (urls.length === 0) return outcome(members, createAgain, context);
-    const scrapeConfig = scrapeConfigOf(created, urls);
+    const scrapeConfig = scrapeConfigOf(cluster, created, urls);
     const text = `Token ${name}, role ${role}. It cannot be shown again:
 ${token}
 
 Dashboard (it asks for the token): ${urls.join(' ')}
 
-For Prometheus, copy ${caFile} to ${prometheusCaFile}, and add to prometheus.yml:
+For Prometheus, copy ${caFile} to ${prometheusCaFile(cluster)}, and add to prometheus.yml:
 ${scrapeConfig}`;
     const fields = { ...created, dashboard: urls[0], scrapeConfig };
     await context.terminal.out(context.json ? jsonText(fields) : text);
@@ -134,14 +134,22 @@ function outcome(
   return EXIT.refused;
 }
 
-function scrapeConfigOf({ token }: ApiToken, urls: readonly string[]): string {
+function prometheusCaFile(cluster: string): string {
+  return `/etc/prometheus/raftwall-${cluster}-ca.pem`;
+}
+
+/** Each cluster has its own CA and token, and so its own job. The labels are the target's, because a member that is down reports none. */
+function scrapeConfigOf(cluster: string, { token }: ApiToken, urls: readonly string[]): string {
   const targets = urls.map((url) => JSON.stringify(url.split('/')[2]));
   return `scrape_configs:
-  - job_name: raftwall
+  - job_name: raftwall-${cluster}
+    scrape_interval: 15s
     scheme: ${urls[0]?.split(':')[0]}
-    tls_config: { ca_file: ${prometheusCaFile} }
+    tls_config: { ca_file: ${prometheusCaFile(cluster)} }
     authorization: { credentials: "${token}" }
-    static_configs: [{ targets: [${targets.join(', ')}] }]
+    static_configs:
+      - targets: [${targets.join(', ')}]
+        labels: { job: raftwall, cluster: "${cluster}" }
 `;
 }
 

@@ -2,11 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { ApiToken, ApiTokenDelivery, ApiTokenView, TokenCreator } from '@raftwall/admin-api';
 import { type MemberStatus, type TokenRecord, tokenRecordsMax } from '@raftwall/replicator';
-import { isWildcard } from '../config/ip.ts';
-import { endpointOf } from '../config/net-fields.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { ask, type Exchanges, SetupRefusal } from '../setup/exchange.ts';
 import { hashOf, idOf } from '../setup/join-token.ts';
+import { apiUrl } from './api-url.ts';
 import { contactOf, type EnrollmentContext } from './context.ts';
 import { oneAtATime } from './one-at-a-time.ts';
 import { type ApiDetails, detailsOf, isUsable } from './token-details.ts';
@@ -99,7 +98,7 @@ export class ApiTokens {
     }
     if (change.isNew) return { url: null, existed: !(await this.#commitIfFree(record)) };
     await store.merge([record]);
-    return { url: this.#url(), existed };
+    return { url: await this.#url(), existed };
   }
 
   /**
@@ -171,7 +170,7 @@ export class ApiTokens {
     const { node, members } = this.#context.node.status();
     const deliver = async (id: string, member: MemberStatus | null): Promise<ApiTokenDelivery> => {
       try {
-        if (member === null) return { id, url: this.#url(), existed, error: null };
+        if (member === null) return { id, url: await this.#url(), existed, error: null };
         const answer = await ask(await contactOf(this.#context, member), 'apiToken', { record });
         return { id, ...answer, error: null };
       } catch (error) {
@@ -198,12 +197,7 @@ export class ApiTokens {
     return this.#parts.apiFile.list().some((it) => it.name === name && !details.includes(it.hash));
   }
 
-  #url(): string {
-    const { api, node } = this.#context.config();
-    if (api.listen === null || api.tokensFile === null) {
-      throw new SetupRefusal('api.listen or api.tokensFile is not set');
-    }
-    const host = isWildcard(api.listen.host) ? node.listen.host : api.listen.host;
-    return `${api.tls ? 'https' : 'http'}://${endpointOf(host, api.listen.port).text}/`;
+  #url(): Promise<string> {
+    return apiUrl(this.#context.config(), this.#context.vips());
   }
 }

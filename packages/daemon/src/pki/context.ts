@@ -11,6 +11,8 @@ import { placeOf } from '../setup/formation.ts';
 /** The running node, as enrollment sees it. */
 export interface EnrollmentContext {
   readonly config: () => DaemonConfig;
+  /** Also those that only keepalived.conf lists. */
+  readonly vips: () => readonly string[];
   readonly files: PkiFiles;
   readonly node: Pick<AdminPort, 'status' | 'changeMembers' | 'barrier'>;
   readonly tokenLog: TokenLog;

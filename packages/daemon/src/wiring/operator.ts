@@ -80,7 +80,12 @@ export class OperatorParts {
     const node = this.#makeAdmin(cluster, share);
     const settings = shared.serveChanges(node);
     const { counters, table } = member.dependencies;
-    metrics.observe({ node, counters, tableUsage: () => table.usage() });
+    metrics.observe({
+      node,
+      counters,
+      tableUsage: () => table.usage(),
+      unplannedFailovers: () => this.healthWatch?.unplannedFailovers ?? [],
+    });
     const { tls } = config().api;
     if (tls !== null) {
       const files = [tls.cert, tls.key, ...(tls.ca === null ? [] : [tls.ca])];
@@ -246,6 +251,8 @@ export class OperatorParts {
       ...{ node, files, tokenLog: new TokenLog(this.#member), logger },
       config,
       moveMember: (id, address) => addresses.move(id, address),
+      vips: () =>
+        withDeclaredVips(config(), this.#host?.vrrp.lastConf() ?? null).cluster.virtualAddresses,
       setApiTokens: (tokens) => this.api?.setTokens(tokens),
     });
     await enrollment.open();

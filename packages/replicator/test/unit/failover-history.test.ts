@@ -40,6 +40,9 @@ it.each<[string, (scene: Scene) => unknown]>([
       { from: 'fw1', to: 'fw2', cause, atMs: expect.any(Number), durationMs: expect.any(Number) },
     ]);
     expect(fw2.admin.failovers()).toEqual(history);
+    const isUnplanned = ['node-lost', 'keepalived-stopped'].includes(cause);
+    expect(fw2.watch.unplannedFailovers).toMatchObject(isUnplanned ? [{ from: 'fw1', cause }] : []);
+    expect(fw1.watch.unplannedFailovers).toEqual([]);
     const restarted = ClusterState.decode(fw3.node.state.encode());
     expect(failoversOf(restarted.activations.decided)).toEqual(history);
   },

@@ -1,5 +1,6 @@
 import { alarmKey } from '../../health/judge/alarms.ts';
 import { rowOf } from '../../health/registry/problems.ts';
+import type { UnplannedFailover } from '../../health/unplanned-failovers.ts';
 import type { Logger } from '../../ports.ts';
 import { Alarm, nextBeatMs } from '../../tasks.ts';
 import type { Problem } from '../../views/health.ts';
@@ -40,6 +41,10 @@ export class HealthWatch {
     this.#dependencies = dependencies;
     this.#recorder = new TakeoverRecorder(node, board);
     this.#alarm = new Alarm(node.dependencies.clock, () => this.#check());
+  }
+
+  get unplannedFailovers(): readonly UnplannedFailover[] {
+    return this.#recorder.unplanned.list(this.#dependencies.node.dependencies.clock.nowMs());
   }
 
   start(): void {

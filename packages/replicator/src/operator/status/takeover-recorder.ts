@@ -1,6 +1,7 @@
 import { giveAnswer } from '../../calls/answer.ts';
 import { causeMs, causeOf, type FoundCause, reportMs } from '../../health/failover-cause.ts';
 import { takeoversOf } from '../../health/failover-history.ts';
+import { UnplannedFailovers } from '../../health/unplanned-failovers.ts';
 import { encodeTakeover, type Takeover, takeoverTopic } from '../../log/activation-log.ts';
 import { CommandKind } from '../../log/command.ts';
 import { countBy } from '../../metrics.ts';
@@ -15,6 +16,7 @@ const retryForMs = 30_000;
 
 /** Commits the time, cause and outage of each takeover by this node, so that every member has them in its history. */
 export class TakeoverRecorder {
+  readonly unplanned: UnplannedFailovers = new UnplannedFailovers();
   readonly #node: AdministeredNode;
   readonly #board: StatusBoard;
   /** Each waits `causeMs` at most. */
@@ -70,8 +72,15 @@ export class TakeoverRecorder {
     const sinceMs = dependencies.clock.nowMs() - masterAtMs;
     if (unlogged !== null || sinceMs < reportMs) return;
     const takeover = this.#takeoverOf(from, { ...promotion, activeAtMs: masterAtMs }, status);
-    if (takeover !== null)
-      parts.promotionTimes.noteUnlogged({ group, epoch, to: status.node, takeover });
+    if (takeover === null) return;
+    parts.promotionTimes.noteUnlogged({ group, epoch, to: status.node, takeover });
+    this.#noteArrival(promotion, takeover, status);
+  }
+
+  #noteArrival(promotion: Promotion, takeover: Takeover, status: NodeStatus): void {
+    const report = this.#board.lastReportOf(takeover.from)?.report;
+    const nowMs = this.#node.dependencies.clock.nowMs();
+    this.unplanned.note({ ...promotion, takeover, report }, status, nowMs);
   }
 
   /** @returns false while the cause is not clear */
@@ -87,6 +96,7 @@ export class TakeoverRecorder {
       return true;
     const takeover = this.#takeoverOf(failover.from, promotion, status);
     if (takeover === null) return false;
+    this.#noteArrival(promotion, takeover, status);
     const tookMs = Math.max(1, Math.round(activeAtMs - masterAtMs));
     const hasWaited = this.#withoutQuorum.has(promotion);
     const wait = `Replication waited ${Math.round(tookMs / 1000)} s for a quorum.`;
