@@ -10,7 +10,8 @@ export type TimelineKind =
   | 'settings'
   | 'members'
   | 'drain'
-  | 'delete';
+  | 'delete'
+  | 'link';
 
 /** Something that happened in the cluster. All texts are plain text, and may contain markup characters. */
 export interface TimelineEvent {
@@ -37,7 +38,7 @@ export interface TimelineMember {
   readonly clockOffsetMs: number | null;
 }
 
-/** The stored events of all reachable members. */
+/** The stored events of all members. */
 export interface Timeline {
   /** Oldest first. */
   readonly events: readonly TimelineEvent[];

@@ -466,7 +466,7 @@ function addFilters(command: Command, except: readonly string[] = []): Command {
 
 function addHistory(add: (synopsis: string, description: string) => Command, choose: Choose): void {
   const since = 'from a duration ago (1h, 2d), a date (2027-01-31) or a local time (03:12)';
-  add('events', 'show what has happened on all reachable members, oldest first')
+  add('events', 'show what has happened on all members, oldest first')
     .option('--since <time>', since)
     .option('--until <time>', 'up to this time')
     .action((options: PeriodOptions, command: Command) =>

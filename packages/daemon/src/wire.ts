@@ -79,6 +79,7 @@ class WiredNode implements RunningNode {
       certificates: new NodeCertificates({
         ...basics,
         renew: async () => this.#renewal?.check(),
+        onRenewed: (file, toMs) => this.#wiring.timeline.noteCertificate(file, toMs),
         endSeconds: metrics.certificates.endSeconds,
       }),
       joinGate: new JoinGate(config, file),
@@ -238,6 +239,7 @@ class WiredNode implements RunningNode {
       onRenewed: () => void this.#wiring.certificates.reload(),
     });
     this.#renewal = renewal;
+    await this.#wiring.certificates.readTerms();
     this.#wiring.stops.push(() => renewal.stop());
     await renewal.start();
   }

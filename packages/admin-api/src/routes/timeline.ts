@@ -30,7 +30,7 @@ const EventSchema = Type.Object({
   node: Type.String({ description: 'The member that it happened on.' }),
   kind: Type.String({
     description:
-      'failover, move, start, stop, restore, problem, rules, settings, members, drain or delete. Later releases may add kinds.',
+      'failover, move, start, stop, restore, problem, rules, settings, members, drain, delete or link. Later releases may add kinds.',
   }),
   severity: Type.Unsafe<TimelineEvent['severity']>(
     Type.String({ enum: ['info', 'warning', 'error'] }),
@@ -50,7 +50,7 @@ const MemberSchema = Type.Object({
   state: Type.Unsafe<TimelineMember['state']>(
     Type.String({
       enum: ['answered', 'unreachable'],
-      description: 'The events of an unreachable member are missing.',
+      description: 'The latest events of an unreachable member may be missing.',
     }),
   ),
   clockOffsetMs: Type.Union([Type.Number(), Type.Null()], {
@@ -83,7 +83,7 @@ export function addTimelineRoutes(app: App, { timeline }: RouteContext): void {
     {
       schema: {
         operationId: 'getTimeline',
-        summary: 'The stored events of all reachable members, oldest first; needs no quorum',
+        summary: 'The stored events of all members, oldest first; needs no quorum',
         querystring: QuerySchema,
         response: { 200: TimelineSchema },
       },

@@ -9,7 +9,7 @@ import { type PeriodOptions, periodOf } from '../times.ts';
 const newestShown = 50;
 const pageEvents = 1_000;
 
-/** `events`: what has happened on all reachable members, oldest first. */
+/** `events`: what has happened on all members, oldest first. */
 export function events(options: PeriodOptions): Run {
   const period = periodOf(options);
   return async ({ client, terminal, json }) => {

@@ -79,7 +79,7 @@ function misfit({ fromMs, toMs }: Term, nowMs: number) {
   return toMs - nowMs < noticeMs ? { text: `expires on ${dayOf(toMs)}`, isRefused: false } : null;
 }
 
-function dayOf(ms: number): string {
+export function dayOf(ms: number): string {
   return new Date(ms).toISOString().slice(0, 10);
 }
 

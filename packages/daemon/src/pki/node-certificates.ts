@@ -14,6 +14,8 @@ export interface NodeCertificatesDependencies {
   readonly config: () => DaemonConfig;
   /** Runs before the files are read again. */
   readonly renew: () => Promise<unknown>;
+  /** A file has a certificate with another end than before. */
+  readonly onRenewed: (file: CertificateFile, toMs: number) => void;
   readonly endSeconds: { set(seconds: number): void };
 }
 
@@ -35,13 +37,13 @@ export class NodeCertificates {
     const reload = async (): Promise<void> => {
       await this.#dependencies.renew();
       await read();
-      await this.#showEnd();
+      await this.readTerms();
     };
     this.#sets.push({ name, files, reload, readAs: await signatureOf(files) });
   }
 
   async start(): Promise<void> {
-    await this.#showEnd();
+    await this.readTerms();
     const watch = new CertificateWatch({ intervalMs }, this.#sets, this.#dependencies);
     await watch.start();
     this.#watch = watch;
@@ -55,8 +57,18 @@ export class NodeCertificates {
     this.#watch?.stop();
   }
 
-  async #showEnd(): Promise<void> {
-    this.files = await certificateFiles(this.#dependencies.config());
-    this.#dependencies.endSeconds.set(earliestEndSeconds(this.files));
+  /** Call it also before the first renewal, so that this is reported. */
+  async readTerms(): Promise<void> {
+    const { config, endSeconds, onRenewed } = this.#dependencies;
+    const files = await certificateFiles(config());
+    const endsMs = new Map(this.files.map(({ file, term }) => [file, term?.toMs]));
+    this.files = files;
+    endSeconds.set(earliestEndSeconds(files));
+    for (const it of files) {
+      const [beforeMs, toMs] = [endsMs.get(it.file), it.term?.toMs];
+      if (beforeMs !== undefined && toMs !== undefined && toMs !== beforeMs) onRenewed(it, toMs);
+      // The API may use the files of the members.
+      endsMs.delete(it.file);
+    }
   }
 }

@@ -21,6 +21,17 @@ export function actionEvent(action: Action, node: string): NewEvent {
       const reason = action.isBack ? 'it is back after a reboot' : 'the deadline has passed';
       return { kind: 'drain', atMs, message: `The maintenance of ${node} has ended: ${reason}.` };
     }
+    case 'forced-removal': {
+      const { member } = action;
+      const message = `The member ${member} was removed by force, without a quorum.`;
+      return {
+        kind: 'members',
+        atMs,
+        severity: 'warning',
+        message,
+        details: { member, forced: true },
+      };
+    }
     case 'move':
       return moveEvent(action);
     case 'failback-waits': {

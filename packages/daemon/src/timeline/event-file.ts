@@ -1,5 +1,5 @@
 import { RecordFile } from '../storage/record-file.ts';
-import { isStoredEvent, type StoredEvent } from './stored-event.ts';
+import { isStoredEvent, keyOf, type StoredEvent } from './stored-event.ts';
 
 /** On a full disk, the reserve takes at least some 20 events. */
 const fileLimits = { bytesMax: 256 * 1024, reserveBytes: 16 * 1024 };
@@ -12,12 +12,12 @@ interface Entry {
   readonly bytes: number;
 }
 
-/** The events of one kind. Each record of the file is an event as JSON. The last one with an id counts. */
+/** The events of one kind. Each record of the file is an event as JSON. The last one with a key counts. */
 export class EventFile {
   /** Why stored events were missing at the start. */
   damage: string | null = null;
   readonly #file: RecordFile;
-  /** By id, in the order of their last change. */
+  /** By key, in the order of their last change. */
   readonly #entries = new Map<string, Entry>();
   readonly #topicBytes = new Map<string, number>();
   readonly #unwritten = new Set<string>();
@@ -32,8 +32,8 @@ export class EventFile {
     return [...this.#entries.values()].map(({ event }) => event);
   }
 
-  get(id: string): StoredEvent | undefined {
-    return this.#entries.get(id)?.event;
+  get(key: string): StoredEvent | undefined {
+    return this.#entries.get(key)?.event;
   }
 
   /** Never throws. */
@@ -49,18 +49,18 @@ export class EventFile {
 
   put(event: StoredEvent): void {
     this.#keep(event);
-    this.#unwritten.add(event.id);
+    this.#unwritten.add(keyOf(event));
   }
 
   /** One call at a time. After a failure, the next call writes all that is missing. */
   async flush(): Promise<void> {
-    const ids = [...this.#unwritten];
-    if (ids.length === 0) return;
+    const keys = [...this.#unwritten];
+    if (keys.length === 0) return;
     this.#unwritten.clear();
     try {
-      await this.#write(ids.flatMap((id) => this.get(id) ?? []));
+      await this.#write(keys.flatMap((key) => this.get(key) ?? []));
     } catch (error) {
-      for (const id of ids) if (this.#entries.has(id)) this.#unwritten.add(id);
+      for (const key of keys) if (this.#entries.has(key)) this.#unwritten.add(key);
       throw error;
     }
   }
@@ -76,8 +76,8 @@ export class EventFile {
 
   #keep(event: StoredEvent): void {
     const bytes = recordOf(event).length + framingBytes;
-    this.#drop(event.id);
-    this.#entries.set(event.id, { event, bytes });
+    this.#drop(keyOf(event));
+    this.#entries.set(keyOf(event), { event, bytes });
     this.#count(event.topic, bytes);
     while (this.#keptBytes > keptBytesMax) this.#dropOldest();
   }
@@ -87,16 +87,16 @@ export class EventFile {
     const largest = Math.max(...this.#topicBytes.values());
     for (const { event } of this.#entries.values()) {
       if (2 * this.#topicBytes.get(event.topic)! < largest) continue;
-      this.#drop(event.id);
+      this.#drop(keyOf(event));
       return;
     }
   }
 
-  #drop(id: string): void {
-    const entry = this.#entries.get(id);
+  #drop(key: string): void {
+    const entry = this.#entries.get(key);
     if (entry === undefined) return;
-    this.#entries.delete(id);
-    this.#unwritten.delete(id);
+    this.#entries.delete(key);
+    this.#unwritten.delete(key);
     this.#count(entry.event.topic, -entry.bytes);
   }
 

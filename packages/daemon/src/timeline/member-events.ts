@@ -1,10 +1,8 @@
-import { durationText, pluralText } from '@raftwall/admin-api/client';
+import { pluralText } from '@raftwall/admin-api/client';
 import type { Admin, NodeEvent, Replicator, SettingsRevision, Witness } from '@raftwall/replicator';
 import { actionEvent, authorText } from './action-events.ts';
 import type { EventStore } from './event-store.ts';
 import { FailoverEvents } from './failover-events.ts';
-
-const clockStepMsMin = 2_000;
 
 /** Records what the replicator and the log show: failovers, restores, deletes, members and settings. */
 export class MemberEvents {
@@ -13,8 +11,6 @@ export class MemberEvents {
   readonly #failovers: FailoverEvents;
   #activations: unknown = null;
   #revision: SettingsRevision | undefined;
-  /** The wall clock minus the monotonic clock. */
-  #clockMs = Date.now() - performance.now();
 
   /** Call it before the member starts. */
   constructor(store: EventStore, member: Replicator | Witness) {
@@ -35,7 +31,6 @@ export class MemberEvents {
       this.#failovers.check(admin.failovers());
     this.#activations = decided;
     this.#checkSettings();
-    this.#checkClock();
   }
 
   #onEvent({ kind, message, details }: NodeEvent): void {
@@ -73,15 +68,5 @@ export class MemberEvents {
         details: { revision, by: author },
       });
     }
-  }
-
-  #checkClock(): void {
-    const clockMs = Date.now() - performance.now();
-    const stepMs = Math.round(clockMs - this.#clockMs);
-    this.#clockMs = clockMs;
-    if (Math.abs(stepMs) < clockStepMsMin) return;
-    const step = `${stepMs > 0 ? 'forward' : 'back'} by ${durationText(Math.abs(stepMs))}`;
-    const message = `The clock of ${this.#store.node} jumped ${step}. Its earlier events have the old time.`;
-    this.#store.add({ kind: 'settings', topic: 'clock', message, details: { stepMs } });
   }
 }

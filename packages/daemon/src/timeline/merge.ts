@@ -101,6 +101,8 @@ function withOutcome(views: readonly MemberEvent[]): MemberEvent {
 function outcomeText(last: MemberEvent, lastedMs: number): string {
   if (last.lastedMs === undefined) return 'Not resolved yet.';
   if (isResolved(last)) return `Resolved after ${durationText(lastedMs)}.`;
+  if (last.recorder !== undefined && last.lastedMs === 0)
+    return `Still present at the last contact with ${last.recorder}.`;
   return `Still present when raftwalld ended on ${last.holder}.`;
 }
 

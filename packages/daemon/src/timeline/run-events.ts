@@ -4,7 +4,6 @@ import { durationText } from '@raftwall/admin-api/client';
 import { readTextFile } from '../config/text-file.ts';
 import { replaceFile, syncDirectory } from '../setup/replace-file.ts';
 import type { EventStore } from './event-store.ts';
-import type { StoredEvent } from './stored-event.ts';
 
 const markerBytesMax = 1_024;
 
@@ -24,6 +23,7 @@ export class RunEvents {
   readonly #store: EventStore;
   readonly #marker: string;
   #marking: Promise<void> = Promise.resolve();
+  #restate: (() => void) | null = null;
 
   constructor(store: EventStore, directory: string) {
     this.#store = store;
@@ -39,21 +39,32 @@ export class RunEvents {
       marked === null && lastStop && lastStop.atMs >= (lastStart?.atMs ?? 0) ? lastStop : null;
     const lastBoot = marked?.trim() || lastStart?.details['boot'];
     const hasBooted = lastBoot !== undefined && lastBoot !== run.boot;
-    const sentences = [this.#startText(run, hasBooted, stop)];
+    const sentences: string[] = [];
     const isTimed = lastStart !== undefined && aliveAtMs >= lastStart.atMs;
     if (marked !== null) this.#noteCrash(hasBooted, isTimed ? aliveAtMs : null);
     const version = lastStart?.details['version'] ?? run.version;
     if (version !== run.version) sentences.push(`The version before was ${version}.`);
     else if (stop !== null && stop.details['config'] !== run.config)
       sentences.push('Its configuration has changed.');
-    this.#store.add({
+    const textAt = (atMs: number): string => {
+      const stopped = stop && this.#store.get('stop', stop.id);
+      const downMs = stopped?.details['clean'] ? atMs - stopped.atMs : -1;
+      return [this.#startText(run, hasBooted, downMs), ...sentences].join(' ');
+    };
+    const { id } = this.#store.add({
       kind: 'start',
       topic: hasBooted ? 'boot' : 'restart',
-      message: sentences.join(' '),
+      message: textAt(Date.now()),
       details: { boot: run.boot, version: run.version, booted: hasBooted },
     });
+    this.#watchStart(id, textAt);
     this.followsCrash = !hasBooted && (marked !== null || stop?.details['clean'] === false);
     this.#marking = this.#mark(run.boot).catch(() => {});
+  }
+
+  /** The event of the start states how long raftwalld was down, which changes when its time is corrected. */
+  check(): void {
+    this.#restate?.();
   }
 
   /** @param failure null if an operator or the service manager stops it */
@@ -77,6 +88,16 @@ export class RunEvents {
     await rm(this.#marker)
       .then(() => syncDirectory(dirname(this.#marker)))
       .catch(() => {});
+  }
+
+  #watchStart(id: string, textAt: (atMs: number) => string): void {
+    let statedAtMs = this.#store.get('start', id)?.atMs;
+    this.#restate = () => {
+      const start = this.#store.get('start', id);
+      if (start === undefined || start.atMs === statedAtMs) return;
+      statedAtMs = start.atMs;
+      this.#store.add({ ...start, kind: 'start', message: textAt(start.atMs) });
+    };
   }
 
   #noteCrash(hasBooted: boolean, aliveAtMs: number | null): void {
@@ -109,12 +130,12 @@ export class RunEvents {
     });
   }
 
-  #startText({ version }: Run, hasBooted: boolean, stop: StoredEvent | null): string {
+  /** @param downMs negative if it is not known */
+  #startText({ version }: Run, hasBooted: boolean, downMs: number): string {
     const { node } = this.#store;
     const start = hasBooted
       ? `${node} booted, and raftwalld ${version} started`
       : `raftwalld ${version} started on ${node}`;
-    const downMs = stop?.details['clean'] ? Date.now() - stop.atMs : -1;
     return downMs < 0 ? `${start}.` : `${start}, ${durationText(downMs)} after a clean stop.`;
   }
 

@@ -1,6 +1,6 @@
 import type { TimelineEvent, TimelineKind } from '@raftwall/admin-api';
 
-/** An event on disk, and on its way to another member. Its time is that of the clock that recorded it. */
+/** An event on disk, and on its way to another member. Its time is by the clock of the member that stores it. */
 export interface StoredEvent extends Omit<TimelineEvent, 'time'> {
   /** A later version of the event has the same one, and so has another member's copy. */
   readonly id: string;
@@ -12,7 +12,15 @@ export interface StoredEvent extends Omit<TimelineEvent, 'time'> {
   readonly lastedMs?: number;
   /** It comes from the log, and has its time by the clock of `node`. */
   readonly isCopy?: boolean;
+  /** How often it has changed. */
+  readonly version?: number;
+  /** The time as it was first read, and when that boot had begun by the same clock. With it, `atMs` is corrected after a jump. */
+  readonly reading?: { readonly atMs: number; readonly boot: string; readonly bootAtMs: number };
+  /** The member that has recorded it, if it came from another member's store. */
+  readonly recorder?: string;
 }
+
+export type EventCopy = StoredEvent & { readonly recorder: string };
 
 /** By default it happens now, on this node, and has the severity `info`. */
 export type NewEvent = Partial<StoredEvent> & {
@@ -34,14 +42,24 @@ export function isStoredEvent(value: unknown): value is StoredEvent {
   const it = value as StoredEvent;
   return (
     Array.isArray(it.sample) &&
-    [it.id, it.topic, it.node, it.kind, it.message, ...it.sample].every(
+    [it.id, it.topic, it.node, it.kind, it.message, it.recorder ?? '', ...it.sample].every(
       (text) => typeof text === 'string',
     ) &&
-    [it.atMs, it.lastedMs ?? 0, it.repeats ?? 0].every(isTime) &&
+    [it.atMs, it.lastedMs ?? 0, it.repeats ?? 0, it.version ?? 0].every(isTime) &&
+    (it.reading === undefined || [it.reading?.atMs, it.reading?.bootAtMs].every(isTime)) &&
     severities.includes(it.severity) &&
     it.details instanceof Object &&
     !Object.values(it.details).some((detail: unknown) => detail instanceof Object)
   );
+}
+
+export function isEventCopy(value: unknown): value is EventCopy {
+  return isStoredEvent(value) && typeof value.recorder === 'string';
+}
+
+/** Members can have their own events with the same id. */
+export function keyOf({ id, recorder }: Pick<StoredEvent, 'id' | 'recorder'>): string {
+  return recorder === undefined ? id : `${recorder} ${id}`;
 }
 
 /** Only a problem lasts. */

@@ -33,6 +33,7 @@ import { Enrollment } from '../pki/enrollment.ts';
 import type { RunningConfig } from '../settings/running-config.ts';
 import type { SharedState } from '../settings/shared-state.ts';
 import { ClusterTimeline } from '../timeline/cluster-timeline.ts';
+import { trackedInterfaces } from '../vrrp/tracked-interfaces.ts';
 import { unsavedFiles } from './unsaved-files.ts';
 import type { Member, Wiring } from './wiring.ts';
 
@@ -103,13 +104,14 @@ export class OperatorParts {
       members,
       wallClockMs: () => Date.now(),
     });
+    this.#wiring.timeline.share(calls);
     const bugReport = new BugReport({
       node,
       calls,
       config,
       metrics: () => registry.metrics(),
       settings: () => settings.history(),
-      timeline: () => store.recent().sort((a, b) => b.atMs - a.atMs),
+      timeline: () => [...store.recent(), ...store.copies()].sort((a, b) => b.atMs - a.atMs),
       rules: () => this.#host?.ruleset.texts ?? null,
     });
     // As from a service manager: one way to leave.
@@ -133,6 +135,13 @@ export class OperatorParts {
     this.api = api;
     await api.start();
     stops.push(() => api.stop());
+  }
+
+  #downInterfaces(): string[] {
+    const host = this.#host;
+    const conf = host?.vrrp.lastConf();
+    if (!host || !conf) return [];
+    return trackedInterfaces(conf).filter((it) => !host.addresses.monitor.isLinkUp(it));
   }
 
   #watchFindings(): FindingWatch {
@@ -208,6 +217,7 @@ export class OperatorParts {
       drainStore,
       contactOf: (peer) => tcp.contactOf(peer),
       linksOf: (peer) => tcp.linksOf(peer),
+      downInterfaces: () => this.#downInterfaces(),
       ruleRepairs: () => this.#host?.queueKeeper.repairs ?? 0,
       problems: () => [
         ...findings.addTo(host.problems),

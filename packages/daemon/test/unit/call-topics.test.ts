@@ -9,7 +9,8 @@ import { reportFile } from '../../src/operator/bug-report.ts';
 import { trialCost } from '../../src/operator/trial.ts';
 import { setClock } from '../../src/sets/cluster-clock.ts';
 import { diskSummary, tablePage } from '../../src/sets/peer-disks.ts';
-import { timelineClock, timelinePage } from '../../src/timeline/cluster-timeline.ts';
+import { timelineClock } from '../../src/timeline/clock-offset.ts';
+import { timelinePage } from '../../src/timeline/cluster-timeline.ts';
 import { linkedCalls } from '../support/linked-calls.ts';
 
 const profile = { profile: emptyProfile, digest: 'a', wallClockMs: 5 };

@@ -32,6 +32,18 @@ async function upgrade(cluster: Cluster, firewall: Firewall): Promise<void> {
   cluster.timeline.note(`${firewall.id} runs the new version`);
 }
 
+/** It has each member's first start, which the older release has stored, and the upgrade. */
+async function expectWholeTimeline({ raftwall }: Firewall, upgraded: Firewall): Promise<void> {
+  const { events, members, warnings } = JSON.parse(await raftwall.read('/v1/timeline'));
+  const startsOf = (release: string): string[] =>
+    events
+      .filter((it) => it.kind === 'start' && it.details.version === release)
+      .map((it) => it.node);
+  expect(warnings).toEqual([]);
+  expect(startsOf(version).sort()).toEqual(members.map(({ id }) => id));
+  expect(startsOf(VERSION).filter((it) => it === upgraded.id)).toHaveLength(1);
+}
+
 /** Connections open throughout the step, and each must work after it. The tables can be compared only between steps. */
 async function amidOpenings({ traffic }: Sessions, step: () => Promise<void>): Promise<void> {
   await traffic.openIdle(OPENINGS_PER_SECOND);
@@ -70,6 +82,7 @@ it('from the previous release, members are upgraded one after the other, the act
         // Whoever is asked: what only the new ones know is not used while one is older.
         expect((await firewall.raftwall.status()).featureLevel).toBe(olderLevel);
         await firewall.raftwall.command(['verify']);
+        for (const it of [firewall, last]) await expectWholeTimeline(it, firewall);
         await sessions.mark();
         await sessions.expectAllSurvive([await cluster.waitActive()]);
       }

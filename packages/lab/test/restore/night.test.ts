@@ -4,17 +4,14 @@ import type { TimelineEvent } from '@raftwall/admin-api/client';
 import { expect, it } from 'vitest';
 import { type Cluster, type Firewall, plan } from '../../src/index.ts';
 import { addServers, gatewaySite, remote, waitChecked } from '../reach/gateway-site.ts';
+import { parseEvents } from '../support/events.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { boot, cutPower, expectHealthy } from './blackout.ts';
 
 const comment = '<b>\u001b[2J\u0007</b>';
 
 async function eventsOn({ raftwall }: Firewall, since: string): Promise<TimelineEvent[]> {
-  const text = await raftwall.command(['events', '--since', since, '--json']);
-  return text
-    .split('\n')
-    .filter(Boolean)
-    .map((line) => JSON.parse(line));
+  return parseEvents(await raftwall.command(['events', '--since', since, '--json']));
 }
 
 async function expectEvent(firewall: Firewall, message: RegExp): Promise<TimelineEvent> {

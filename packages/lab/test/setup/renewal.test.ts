@@ -50,6 +50,7 @@ it('certificates near their expiry are renewed under traffic, also after the fir
 
     for (const machine of [fw1, fw2]) age(machine, 2);
     for (const machine of [fw1, fw2]) await expectRenewed(machine);
+    await expect.poll(() => fw3.raftwall('events')).toContain('The certificate was renewed on fw2');
     await traffic.assertSurvival();
     expect(moves).toEqual([]);
 

@@ -90,8 +90,8 @@ function reportedCause({ from, group, status, last, gapMs }: TakeoverFacts): Fou
   const { problems, vrrp, notReady, notReadyReason } = last.report;
   if (hasKeepalivedStopped(last.report, group))
     return { cause: 'keepalived-stopped', outageMs: gapMs, isSymptom: true };
-  if (problems.some(({ code }) => code === 'vrrp-fault'))
-    return { cause: 'vrrp-fault', outageMs: gapMs, isSymptom: true };
+  const fault = problems.find(({ code }) => code === 'vrrp-fault');
+  if (fault) return { cause: 'vrrp-fault', text: fault.message, outageMs: gapMs, isSymptom: true };
   if (vrrp[group] === 'MASTER') return { cause: 'split-brain', isSymptom: true };
   if (notReadyReason === null)
     return { cause: policyOf(status.vrrp.mode).needsLease ? 'leader-change' : 'vrrp-priority' };

@@ -39,6 +39,7 @@ export type Action = { readonly atMs: number } & (
       readonly isUndone: boolean;
     }
   | { readonly kind: 'failback-waits'; readonly origin: string; readonly difference: string }
+  | { readonly kind: 'forced-removal'; readonly member: string }
   | { readonly kind: 'limit'; readonly flowsMax: number }
   | (Deleted & {
       readonly kind: 'delete';

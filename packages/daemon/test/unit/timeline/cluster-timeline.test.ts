@@ -44,9 +44,9 @@ it('orders and selects by the clock of the asked member', async () => {
 it('names the members that are silent, starting or not understood', async () => {
   const { read } = await pair(0, { fw3: null, fw4: '', fw5: '7' });
   expect((await read()).warnings).toEqual([
-    'fw3 did not answer, so its own events are missing.',
-    'fw4 did not answer, so its own events are missing.',
-    'fw5 did not answer, so its own events are missing.',
+    'fw3 did not answer, so its latest events may be missing.',
+    'fw4 did not answer, so its latest events may be missing.',
+    'fw5 did not answer, so its latest events may be missing.',
   ]);
 });
 

@@ -16,7 +16,7 @@ it('writes an event by itself, and then has no timer', async () => {
   store.add({ kind: 'rules', message: 'four\n\u001b' });
   await expect.poll(() => readFileSync(file, 'utf8')).toContain('four');
   expect((await openStore(directory)).recent()).toEqual(store.recent());
-  vi.useFakeTimers();
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   await store.flush();
   store.add(store.recent()[0]);

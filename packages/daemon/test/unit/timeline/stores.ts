@@ -10,9 +10,13 @@ export function newDirectory(): string {
   return directory;
 }
 
-export async function openStore(directory = newDirectory(), node = 'fw1'): Promise<EventStore> {
+export async function openStore(
+  directory = newDirectory(),
+  node = 'fw1',
+  boot = 'a',
+): Promise<EventStore> {
   const store = new EventStore(node, directory, { warn: () => {} });
-  store.load();
+  store.load(boot);
   onTestFinished(() => store.close());
   return store;
 }

@@ -118,6 +118,7 @@ export class MemberChanges {
     await consensus.changeMembers(change).catch(({ message }: Error) => {
       throw new RefusalError('member-change-failed', message);
     });
+    this.#node.events.noteAction({ kind: 'forced-removal', atMs: Date.now(), member: id });
   }
 
   #requirePossible(change: MemberChange): void {

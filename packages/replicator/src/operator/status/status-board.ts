@@ -13,6 +13,7 @@ import { OwnPlans } from '../../health/facts/own-plans.ts';
 import { firstProofMs, type ReportedProofs, withProofs } from '../../health/facts/proof-board.ts';
 import { quorumText, silentMsMax } from '../../health/facts/quorum.ts';
 import { forwardingStandbys } from '../../health/facts/traffic.ts';
+import { faultProblem } from '../../health/facts/vrrp-fault.ts';
 import { emptyMemory, healthOf, judge } from '../../health/judge/judge.ts';
 import { problem } from '../../health/registry/problems.ts';
 import { decodeReport, encodeReport, lossyModesOf, type Report } from '../../health/report.ts';
@@ -46,6 +47,8 @@ export interface HealthSources {
   sharedState?(): Pick<NodeStatus, 'settings' | 'sets' | 'joinFailure'>;
   contactOf(member: string): PeerContact | null;
   linksOf?(member: string): readonly LinkStatus[];
+  /** The interfaces that keepalived tracks, and that are down. */
+  downInterfaces?(): readonly string[];
   /** How often the rules that hold packets were installed again, as after a reload of the ruleset. */
   ruleRepairs?(): number;
   /** Those of this machine: keepalived, files and rules. */
@@ -289,7 +292,7 @@ export class StatusBoard {
         state === 'FAULT' && (!policyOf(mode).needsLease || trackFileValue > 0),
     );
     if (isFaulty && !problems.some(({ code }) => code === 'keepalived-stopped')) {
-      problems.push(problem('vrrp-fault', node, `VRRP is in state FAULT on ${node}.`));
+      problems.push(faultProblem(node, this.#sources.downInterfaces?.() ?? []));
     }
     if (kernel.tableDifference !== null) {
       const text = `The table of ${node} differs from that of ${kernel.tableDifference.node}.`;
