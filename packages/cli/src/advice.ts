@@ -1,5 +1,6 @@
 import {
   BadAnswerError,
+  isWaitingForCluster,
   type ProblemCode,
   RefusedError,
   UnreachableError,
@@ -48,6 +49,8 @@ export function adviceOn(error: unknown): string {
   if (error instanceof UsageError) return ADVICE['bad-request'];
   if (error instanceof UnreachableError) return ofUnreachable(error);
   if (error instanceof BadAnswerError) return 'Check that --socket or --url points to a raftwalld.';
+  if (isWaitingForCluster(error))
+    return 'Check the member link, and run raftwall up on the other members.';
   if (error instanceof RefusedError) return ofProblem(error.problem);
   // Of the system, about a file that the person has named.
   if (error instanceof Error && 'syscall' in error) {

@@ -27,6 +27,13 @@ export class RefusedError extends Error {
   }
 }
 
+/** The start of every refusal by a daemon that has yet to form or join a cluster. */
+export const NO_CLUSTER_YET = 'This node has no cluster yet';
+
+export function isWaitingForCluster(error: unknown): error is RefusedError {
+  return error instanceof RefusedError && error.message.startsWith(NO_CLUSTER_YET);
+}
+
 /** Thrown when an answer is not what a raftwalld sends. */
 export class BadAnswerError extends Error {
   override readonly name = 'BadAnswerError';

@@ -42,7 +42,13 @@ export {
   type SnapshotDownload,
 } from './admin-client.ts';
 export { maintenanceSecondsMax } from './drain-options.ts';
-export { BadAnswerError, RefusedError, UnreachableError } from './errors.ts';
+export {
+  BadAnswerError,
+  isWaitingForCluster,
+  NO_CLUSTER_YET,
+  RefusedError,
+  UnreachableError,
+} from './errors.ts';
 export { FetchTransport } from './fetch-transport.ts';
 export { groupedAdvice } from './grouped-advice.ts';
 export { groupedProblems } from './grouped-problems.ts';

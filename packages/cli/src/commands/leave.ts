@@ -1,5 +1,10 @@
 import { existsSync } from 'node:fs';
-import { type AdminClient, type NodeStatus, UnreachableError } from '@raftwall/admin-api/client';
+import {
+  type AdminClient,
+  isWaitingForCluster,
+  type NodeStatus,
+  UnreachableError,
+} from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import { STEERING_TABLE } from '@raftwall/netlink/constants';
 import type { Run } from '../context.ts';
@@ -54,7 +59,7 @@ export function leave(options: LeaveOptions): Run {
   };
 }
 
-/** @returns null if raftwalld does not run */
+/** @returns null if raftwalld does not run, or has no cluster yet */
 async function statusOf(
   client: AdminClient,
   { cluster }: DaemonConfig,
@@ -63,6 +68,7 @@ async function statusOf(
   try {
     return await statusAfterElection(client);
   } catch (error) {
+    if (isWaitingForCluster(error)) return null;
     if (!(error instanceof UnreachableError)) throw error;
     if (!hasVip(machine, cluster.virtualAddresses)) return null;
     throw new CommandError(

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type NodeStatus, RefusedError, UnreachableError } from '@raftwall/admin-api/client';
+import { isWaitingForCluster, type NodeStatus, UnreachableError } from '@raftwall/admin-api/client';
 import { type DaemonConfig, reportedConfig } from '@raftwall/daemon/config';
-import { ask, type Contact, type Endpoint, NO_CLUSTER_YET, placeOf } from '@raftwall/daemon/setup';
+import { ask, type Contact, type Endpoint, placeOf } from '@raftwall/daemon/setup';
 import { clientOf } from '../setup/startup.ts';
 
 export type DaemonState =
@@ -17,8 +17,7 @@ export async function daemonState(config: DaemonConfig): Promise<DaemonState> {
     return { kind: 'member', status: await clientOf(config).status() };
   } catch (error) {
     if (error instanceof UnreachableError) return { kind: 'stopped' };
-    if (error instanceof RefusedError && error.message.startsWith(NO_CLUSTER_YET))
-      return { kind: 'waiting', reason: error.message };
+    if (isWaitingForCluster(error)) return { kind: 'waiting', reason: error.message };
     throw error;
   }
 }

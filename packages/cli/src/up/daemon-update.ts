@@ -11,7 +11,6 @@ import {
 import {
   ask,
   contactBySecret,
-  listedAddress,
   localKeysFile,
   localKeysOf,
   localKeysText,
@@ -21,10 +20,10 @@ import {
 import { CommandError } from '../errors.ts';
 import { FileWriter } from '../setup/file-changes.ts';
 import type { Services } from '../setup/services.ts';
-import { clientOf } from '../setup/startup.ts';
 import { allOrNothing } from '../setup/undo.ts';
 import { VERSION } from '../version.ts';
-import { daemonState, holdsWithin, runningConfig, statusWithin } from './daemon-state.ts';
+import { reloadDaemon, restartDaemon, startDaemon } from './daemon-control.ts';
+import { daemonState, runningConfig } from './daemon-state.ts';
 import { type Action, checkOwnAddress, type Site, storeKey } from './site.ts';
 import { inTurn } from './turn.ts';
 
@@ -43,12 +42,6 @@ interface Differences {
 }
 
 type Report = (line: string) => void;
-
-const seeLog = 'See journalctl -u raftwalld.';
-const reloadMsMax = 30_000;
-const startMsMax = 120_000;
-/** The other members may get their files only after this command has ended. */
-const moveMsMax = 5_000;
 
 /** @throws {CommandError} If the file asks for a change that a member cannot make. */
 export async function planDaemon(found: Site, report: Report): Promise<DaemonUpdate> {
@@ -173,49 +166,12 @@ async function serviceActions(
   const isDisabled = (await site.services?.isEnabled('raftwalld')) === false;
   return [
     ...step(isDisabled, 'Enable raftwalld', (it) => it.run('enable', 'raftwalld')),
-    ...step(differences === null, 'Start raftwalld', (it) => start(it, wanted)),
+    ...step(differences === null, 'Start raftwalld', (it) => startDaemon(it, wanted)),
     ...step(toReload.length > 0, `Reload raftwalld for ${toReload.join(', ')}`, (it) =>
-      reload(it, wanted),
+      reloadDaemon(it, wanted),
     ),
     ...step(toRestart.length > 0, `Restart raftwalld for ${toRestart.join(', ')}`, (it) =>
-      inTurn(wanted, report, () => restart(it, wanted, report)),
+      inTurn(wanted, report, () => restartDaemon(it, wanted, report)),
     ),
   ];
-}
-
-async function start(services: Services, config: DaemonConfig): Promise<void> {
-  if (!(await services.isActive('raftwalld'))) await services.run('start', 'raftwalld');
-  if (!(await statusWithin(config, startMsMax, () => true)))
-    throw new CommandError('raftwalld does not answer', seeLog);
-}
-
-async function reload(services: Services, wanted: DaemonConfig): Promise<void> {
-  await services.run('reload', 'raftwalld');
-  const isApplied = async (): Promise<boolean> => {
-    const running = await runningConfig(wanted);
-    const isRecorded = !existsSync(newSecretMarker(wanted.node.dataDir));
-    return isRecorded && planReload(running, wanted).applied.length === 0;
-  };
-  if (!(await holdsWithin(reloadMsMax, isApplied)))
-    throw new CommandError('raftwalld has not applied the file', seeLog);
-  await statusWithin(wanted, moveMsMax, (it) => !movingMembers(wanted, it).includes(it.node));
-}
-
-/** The next firewall may restart only when this one is as safe as it was before. */
-async function restart(services: Services, config: DaemonConfig, report: Report): Promise<void> {
-  const before = await clientOf(config).status();
-  report('Restarting raftwalld');
-  await services.run('restart', 'raftwalld');
-  const isBack = ({ ready, quorum }: NodeStatus): boolean =>
-    (ready || !before.ready) && (quorum || !before.quorum);
-  if (!(await statusWithin(config, startMsMax, isBack)))
-    throw new CommandError('raftwalld is not ready after its restart', 'See raftwall status.');
-}
-
-/** The members that the cluster still knows by another address than the file. */
-export function movingMembers(config: DaemonConfig, { members }: NodeStatus): readonly string[] {
-  const bare = (text: string): string => text.replace(/%[^\]]*/, '');
-  return members
-    .filter(({ id, address }) => bare(listedAddress(config, id)?.text ?? address) !== bare(address))
-    .map(({ id }) => id);
 }

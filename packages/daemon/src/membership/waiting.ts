@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { listenNotReady } from '@raftwall/admin-api';
+import { NO_CLUSTER_YET } from '@raftwall/admin-api/client';
 import { readConfigFile } from '../config/config-file.ts';
 import { fileFault } from '../config/fault.ts';
 import type { DaemonConfig } from '../config/options.ts';
@@ -19,7 +20,6 @@ import {
   contactBySecret,
   courseOf,
   listedAddress,
-  waitingText,
 } from '../setup/formation.ts';
 import { localKeysFile } from '../setup/local-keys.ts';
 import { readSecretKey } from '../setup/secret.ts';
@@ -154,4 +154,9 @@ export class Waiting {
 async function giveUp({ config }: Blank, reason: string): Promise<never> {
   await rm(localKeysFile(config.node.dataDir), { force: true });
   throw new ConflictError(`${reason} Then run raftwall up again.`);
+}
+
+function waitingText(waitingFor: readonly string[], reason: string): string {
+  const names = waitingFor.length > 0 ? `, and waits for ${waitingFor.join(', ')}` : '';
+  return `${NO_CLUSTER_YET}${names}. ${reason}`;
 }

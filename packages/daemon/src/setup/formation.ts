@@ -143,11 +143,3 @@ function formingCourse(own: BlankNode, others: readonly BlankNode[]): Course {
 function waitFor(nodes: readonly ListedNode[], reason: string): Course {
   return { kind: 'wait', reason, waitingFor: nodes.map(({ id }) => id) };
 }
-
-/** The start of the reason that a blank node gives for not being ready. */
-export const NO_CLUSTER_YET = 'This node has no cluster yet';
-
-export function waitingText(waitingFor: readonly string[], reason: string): string {
-  const names = waitingFor.length > 0 ? `, and waits for ${waitingFor.join(', ')}` : '';
-  return `${NO_CLUSTER_YET}${names}. ${reason}`;
-}

@@ -47,7 +47,6 @@ export {
   contactBySecret,
   courseOf,
   listedAddress,
-  NO_CLUSTER_YET,
   placeOf,
 } from './formation.ts';
 export { JOIN_CHECK_FAILED } from './join-checks.ts';

@@ -23,11 +23,13 @@ step(
   'run one by one, the first firewall waits without a VIP, and finishes by itself',
   async (cluster) => {
     [fw1, fw2] = [1, 2].map((n) => described(cluster, n, sharedFile(2)));
+    await fw2.systemctl('enable', 'keepalived');
     expect(await up(fw2)).toMatchObject({ changed: true, state: 'waiting', waitingFor: ['fw1'] });
     expect(await stderrOf(fw2.raftwall('status'))).toMatch(
       /^1: .*waits for fw1\. fw1 at 10\.77\.0\.1:7650: connection refused/,
     );
     expect(await fw2.isActive('keepalived')).toBe(false);
+    await expect(fw2.systemctl('is-enabled', 'keepalived')).rejects.toThrow();
     expect(await up(fw2, '--dry-run')).toMatchObject({ changed: false, state: 'waiting' });
 
     expect(await up(fw1)).toMatchObject({ state: 'member' });

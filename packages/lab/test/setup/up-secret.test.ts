@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import {
@@ -137,4 +137,24 @@ it('a new secret on one member ends the old one on all, also on one that was dow
   expect(up(4)).toMatchObject({ status: 0 });
   await start(4);
   expect(await ids(2)).toEqual(['fw1', 'fw2', 'fw4']);
+});
+
+it('with a quorum, a blank node replaces a dead member, whose old data is then refused', async () => {
+  await kill(4);
+  renameSync(path(4, 'var'), path(4, 'old'));
+  expect(JSON.parse(up(4).stdout).actions.join()).toContain('Replace the member fw4');
+  await start(4);
+  expect(log(1) + log(2)).toContain('fw4 replaces the member with that id');
+
+  await kill(4);
+  rmSync(path(4, 'var'), { recursive: true });
+  renameSync(path(4, 'old'), path(4, 'var'));
+  await start(4);
+  const refusedMember = { id: 'fw4', connectionError: expect.stringMatching(/data/) };
+  await vi.waitFor(
+    async () =>
+      expect(await client(1).members()).toContainEqual(expect.objectContaining(refusedMember)),
+    wait,
+  );
+  expect(await client(4).status()).toMatchObject({ quorum: false });
 });
