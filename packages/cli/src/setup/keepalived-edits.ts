@@ -123,7 +123,9 @@ export class KeepalivedEdits {
     else this.notes.push('Both notify FIFOs are in use. raftwalld will follow only the VIPs.');
     if (!decidesOnAnswers(globals)) lines.push('vrrp_higher_prio_send_advert true');
     if (isWeighted) lines.push('vrrp_notify_priority_changes true');
-    const hasScripts = site.some((it) => scriptKeyword.test(it.keyword));
+    const hasScripts = site.some(
+      (it) => scriptKeyword.test(it.keyword) && !this.#editor.isDisabled(it),
+    );
     if (!hasScripts) lines.push('enable_script_security');
     return lines;
   }

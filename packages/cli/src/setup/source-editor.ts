@@ -37,6 +37,7 @@ export class SourceEditor {
   readonly #top: readonly Statement[];
   readonly #statements: readonly Statement[];
   readonly #written = new Map<string, Buffer>();
+  readonly #disabled = new Set<Statement>();
   readonly #sources = new Map<string, Source>();
 
   constructor(top: readonly Statement[]) {
@@ -94,6 +95,7 @@ export class SourceEditor {
 
   /** Turns a statement into a comment, on a line of its own. @param suffix Follows the statement. */
   disable(statement: Statement, suffix = ''): void {
+    this.#disabled.add(statement);
     const { source, piece, index } = this.#find(statement);
     const lineBreak = `${newlineOf(source)}${indentAt(source, piece)}`;
     const isOnLine = (at: number): boolean => source.pieces[at]?.line === piece.line;
@@ -103,6 +105,10 @@ export class SourceEditor {
     const [start, end] = [piece.start, piece.start + piece.text.length];
     if (source.edits.some((it) => it.start === start && it.end === end)) return;
     source.edits.push({ start, end, text: before + disabledMark + piece.text + suffix + after });
+  }
+
+  isDisabled(statement: Statement): boolean {
+    return this.#disabled.has(statement);
   }
 
   removeLine({ file, line }: Pick<Statement, 'file' | 'line'>): void {

@@ -4,6 +4,7 @@ import { expect } from 'vitest';
 import { type Cluster, type Traffic, waitFor } from '../../src/index.ts';
 import { DROP_INVALID_INPUT } from '../../src/ruleset.ts';
 import { CONFIG, type Operator } from '../remedies/operator.ts';
+import { errorsIn, statusesDuring } from '../support/health-poll.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
 import { described, expectGreen, expectNoChange, pidOf, sharedFile, up, upAll } from './as-code.ts';
 import { vipChanges } from './machine.ts';
@@ -21,6 +22,7 @@ async function withoutLoss(cluster: Cluster, work: () => Promise<void>): Promise
   const arrivals = await cluster.keepOpening({ perSecond: 5 });
   await work();
   expect((await arrivals.settle()).dead).toEqual([]);
+  await arrivals.close();
   await traffic.assertSurvival();
 }
 
@@ -81,6 +83,7 @@ step('one command replaces the dead MASTER of a pair, which has no quorum', asyn
     await waitFor('fw1 has the VIPs again', () => cluster.holder?.id === 'fw1' || null);
     await expectGreen(all);
   });
+  expect.soft(fw2.read('run/raftwalld.log')).not.toContain('from another CA');
   await expectKept(all[0]);
   await expectNoChange(all);
 });
@@ -145,7 +148,11 @@ step('a third firewall joins before the others have the new file', async (cluste
   ]);
   const [moves, pids] = [vipChanges(cluster), all.map(pidOf)];
   await withoutLoss(cluster, async () => {
-    expect(await up(fw3)).toMatchObject({ changed: true, state: 'member' });
+    const sockets = all.map((it) => it.path('run/raftwall/raftwall.sock'));
+    const statuses = await statusesDuring(sockets, async () =>
+      expect(await up(fw3)).toMatchObject({ changed: true, state: 'member' }),
+    );
+    expect.soft(errorsIn(statuses)).toEqual([]);
     for (const it of all) it.write(CONFIG, file);
     await upAll(all);
     await expectGreen([...all, fw3]);
