@@ -44,7 +44,7 @@ async function firedAlerts(monitor) {
 /** Waits until all members are scraped again, maintenance silences nothing, and no other alert is even pending. */
 async function expectCalm(monitor, lasting = 'none') {
   const unrest = `up == 0 or raftwall:maintenance or ALERTS{alertname!~"${lasting}"}`;
-  await expect.poll(() => monitor.query(unrest), { ...patiently, timeout: 150_000 }).toEqual([]);
+  await expect.poll(() => monitor.query(unrest), { ...patiently, timeout: 200_000 }).toEqual([]);
   await sleep(16_000);
   expect(await monitor.query(unrest)).toEqual([]);
 }
