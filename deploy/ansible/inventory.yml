@@ -1,14 +1,15 @@
 firewalls:
-  # The MASTER first, and then by falling VRRP priority.
   hosts:
-    fw1: { raftwall_address: 10.77.0.1 }
-    fw2: { raftwall_address: 10.77.0.2 }
-    fw3: { raftwall_address: 10.77.0.3 }
+    fw1: { raftwall_address: 10.77.0.1, vrrp_priority: 150 }
+    fw2: { raftwall_address: 10.77.0.2, vrrp_priority: 140 }
   vars:
-    raftwall_cluster: edge
-    # Leave these out if the firewalls have a keepalived.conf.
-    raftwall_init_options: [--vip, 192.168.0.100, --vip, 192.168.1.100]
-    raftwall_settings:
-      replication:
-        rules:
-          - { match: { protocols: [tcp], ports: [22] }, mode: sync }
+    # Any keys of raftwall.yaml. The playbook adds cluster.members and peers.secretFile.
+    raftwall_config:
+      cluster: { name: edge }
+      vrrp: { instance: { group: G1 } }
+
+    # Leave the rest out if the firewalls have their own keepalived.conf.
+    raftwall_keepalived_template: keepalived.conf.j2
+    vrrp_instances:
+      - { name: inside, interface: eth1, router_id: 51, vip: 192.168.0.100/24 }
+      - { name: outside, interface: eth0, router_id: 52, vip: 192.168.1.100/24 }

@@ -1,13 +1,17 @@
-- name: Install or upgrade raftwall, and join the cluster
+- name: Install raftwall
   hosts: firewalls
   become: true
-  serial: 1
-  vars:
-    first: "{{ raftwall_first | default(groups.firewalls[0]) }}"
-    node_options:
-      [--yes, --id, "{{ inventory_hostname_short }}", --address, "{{ raftwall_address }}"]
+  gather_facts: false
   tasks:
+    - name: Read the status
+      ansible.builtin.command: raftwall status --json
+      register: before
+      check_mode: false
+      changed_when: false
+      failed_when: false
+
     - name: Install keepalived and the tools
+      when: not raftwall_witness | default(false) | bool
       ansible.builtin.apt:
         name: [keepalived, conntrack, nftables]
 
@@ -16,64 +20,102 @@
         src: "{{ raftwall_package }}"
         dest: /var/cache/raftwall.deb
         mode: "0644"
+      register: copied
 
-    - name: Install the package
+    # On a running member this only checks, because an upgrade restarts raftwalld.
+    - name: Install the package, or find out that it is an upgrade
+      when: not (ansible_check_mode and copied is changed)
+      ansible.builtin.apt:
+        deb: /var/cache/raftwall.deb
+      check_mode: "{{ ansible_check_mode or before.rc == 0 }}"
+      register: package
+
+    - name: Choose the order of the upgrades
+      when: before.rc == 0 and package is changed and not ansible_check_mode
+      vars:
+        status: "{{ before.stdout | from_json }}"
+      ansible.builtin.group_by:
+        key: "raftwall_{{ 'masters' if status.node in status.groups | map(attribute='active') else 'standbys' }}"
+
+- name: Upgrade one member at a time, the standbys first
+  hosts: "{{ groups.raftwall_standbys | default([]) + groups.raftwall_masters | default([]) or '!all' }}"
+  become: true
+  gather_facts: false
+  serial: 1
+  vars:
+    status: "{{ before.stdout | from_json }}"
+    release: "{{ (status.members | selectattr('id', 'eq', status.node) | first).version }}"
+    # A witness, a trial and a drained firewall are not ready. A firewall without a ready partner keeps the traffic.
+    drains: "{{ status.ready and status.members | selectattr('ready') | list | length > 1 }}"
+  tasks:
+    - name: Drain the firewall
+      when: drains
+      ansible.builtin.command: raftwall drain {{ '--for 15m' if release is version('0.6', '>=') else '' }}
+
+    - name: Upgrade the package
       ansible.builtin.apt:
         deb: /var/cache/raftwall.deb
 
-    - name: Check whether this firewall is set up
-      ansible.builtin.stat:
-        path: /etc/raftwall/raftwall.yaml
-      register: config
+    - name: End the drain
+      when: drains
+      ansible.builtin.command: raftwall undrain
 
-    - name: Create the cluster
-      when: inventory_hostname == first and not config.stat.exists
-      block:
-        # An empty replacement of the first firewall would form a second cluster, and take the VIPs.
-        - name: Require that a new cluster is wanted
-          ansible.builtin.assert:
-            that: raftwall_new_cluster | default(false) | bool
-            fail_msg: For a new cluster, add -e raftwall_new_cluster=true. To join one, add -e raftwall_first=MEMBER.
-
-        - name: Run raftwall init
-          ansible.builtin.command:
-            argv: "{{ ['raftwall', 'init', '--name', raftwall_cluster] + node_options + raftwall_init_options | default([]) }}"
-
-    - name: Join the cluster
-      when: inventory_hostname != first and not config.stat.exists
-      block:
-        - name: Create a token
-          ansible.builtin.command: raftwall token create --ttl 15m --json
-          delegate_to: "{{ first }}"
-          register: token
-          no_log: true
-
-        - name: Run raftwall join
-          ansible.builtin.command:
-            argv: "{{ ['raftwall', 'join'] + node_options }}"
-            stdin: "{{ (token.stdout | from_json).token }}"
-          register: joined
-          failed_when: false
-          no_log: true
-
-        - name: Show a failure without the token
-          ansible.builtin.assert:
-            that: joined.rc == 0
-            fail_msg: "{{ joined.stderr }}"
-
-    - name: Wait until this firewall is ready
-      ansible.builtin.command: raftwall status --wait-ready 600
+    - name: Wait until the member is back
+      vars:
+        after: "{{ answer.stdout | from_json }}"
+      ansible.builtin.command: raftwall status --json
+      register: answer
       changed_when: false
+      until: answer.rc == 0 and (after.quorum or not status.quorum) and (after.ready or not drains)
+      retries: 300
+      delay: 2
 
-- name: Apply the cluster settings
-  hosts: firewalls[0]
+- name: Write the files, and run raftwall up
+  hosts: firewalls
   become: true
   gather_facts: false
   tasks:
-    - name: Run raftwall config apply
-      when: raftwall_settings is defined
-      ansible.builtin.command:
-        cmd: raftwall config apply - --json
-        stdin: "{{ raftwall_settings | to_yaml }}"
-      register: applied
-      changed_when: applied.rc == 0 and (applied.stdout | from_json).changed
+    - name: Write the secret
+      ansible.builtin.copy:
+        content: "{{ raftwall_secret }}\n"
+        dest: /etc/raftwall/secret
+        mode: "0600"
+      diff: false
+      register: secret
+
+    - name: Write raftwall.yaml
+      ansible.builtin.template:
+        src: raftwall.yaml.j2
+        dest: /etc/raftwall/raftwall.yaml
+        mode: "0644"
+        backup: true
+      register: config
+
+    - name: Write keepalived.conf
+      when: raftwall_keepalived_template | default(false) and not raftwall_witness | default(false) | bool
+      ansible.builtin.template:
+        src: "{{ raftwall_keepalived_template }}"
+        dest: /etc/keepalived/keepalived.conf
+        group: raftwall
+        mode: "0640"
+        backup: true
+        validate: keepalived --config-test --use-file %s
+      register: keepalived
+      notify: Reload keepalived
+
+    # In check mode it would judge the old files, so it runs only if they are up to date.
+    - name: Run raftwall up
+      when: not ansible_check_mode or [copied, package, secret, config, keepalived] | select('changed') | list == []
+      ansible.builtin.command: >-
+        raftwall up --yes --json
+        {{ '--trial' if raftwall_trial | default(false) | bool else '' }}
+        {{ '--dry-run' if ansible_check_mode else '' }}
+      check_mode: false
+      register: up
+      changed_when: up.rc == 0 and (up.stdout | from_json).changed
+      failed_when: up.rc != 0 or (up.stdout | from_json).state != 'member'
+
+  handlers:
+    # Only raftwall up may start keepalived, because it knows when the firewall is ready.
+    - name: Reload keepalived
+      ansible.builtin.command: systemctl try-reload-or-restart keepalived

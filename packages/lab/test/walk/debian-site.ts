@@ -55,6 +55,13 @@ export class DebianSite extends Site {
     return this.machines.get(name)!;
   }
 
+  /** Boots a machine with a fresh disk. It may take the place of one without power. */
+  async addBlank(name: string): Promise<Machine> {
+    this.#roots.add(name);
+    await this.powerOn(name);
+    return this.on(name);
+  }
+
   /** @param deadLink a wire that has no carrier */
   async powerOn(name: string, deadLink?: 'members'): Promise<void> {
     const [{ topology }, index] = [this, Number(name.slice(2))];

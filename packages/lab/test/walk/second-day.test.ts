@@ -1,53 +1,11 @@
-import { readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { run } from '../../src/command.ts';
-import { REPOSITORY } from './debian-roots.ts';
-import { DebianSite, health, sharedRoots, startTraffic } from './debian-site.ts';
+import { health, sharedRoots, startTraffic } from './debian-site.ts';
+import { blankSite, Playbook } from './playbook.ts';
 import { stepsOf } from './readme.ts';
 
 const roots = sharedRoots();
-const [install] = stepsOf('README.md');
-const BASE = 'apt-get install -y python3-apt nftables xz-utils';
 const CONF = '/etc/keepalived/keepalived.conf';
-
-function playbook(site, ...more) {
-  const home = join(site.on('fw1').root, 'root');
-  const hosts = Object.fromEntries(
-    [...site.machines].map(([name, it]) => [name, { ansible_host: it.pid }]),
-  );
-  const vars = {
-    ansible_ssh_executable: join(import.meta.dirname, 'ssh'),
-    ansible_ssh_transfer_method: 'piped',
-    ansible_pipelining: true,
-    ansible_user: 'root',
-    raftwall_package: join(
-      home,
-      readdirSync(home).find((it) => it.endsWith('.deb')),
-    ),
-  };
-  writeFileSync(join(home, 'hosts.json'), JSON.stringify({ all: { hosts, vars } }));
-  const example = (name) => join(REPOSITORY, 'deploy/ansible', name);
-  const files = [
-    '-i',
-    example('inventory.yml'),
-    '-i',
-    join(home, 'hosts.json'),
-    example('raftwall.yml'),
-  ];
-  return run(
-    'bash',
-    [
-      '-c',
-      'out=$(LC_ALL=C.UTF-8 ansible-playbook "$@" 2>&1 </dev/null) || { echo "$out" | tail -20 >&2; exit 1; }; echo "$out"',
-      '-',
-      ...files,
-      ...more,
-    ],
-    { timeoutMs: 400_000 },
-  );
-}
 
 async function expectFlowsFirst(machine) {
   const threads = await machine.run(
@@ -115,19 +73,23 @@ async function expectLastingDrain(site) {
 }
 
 it('Ansible sets a cluster up, and no session is lost in changes of settings, a lasting drain and the removal of raftwall', async () => {
-  for (const line of [install.script, BASE]) roots().download(line);
-  const site = await DebianSite.create(roots(), 3);
-  for (const { root } of site.machines.values())
-    await run('cp', [join(REPOSITORY, 'deploy/firewall/testcase.nft'), join(root, 'root')]);
+  const site = await blankSite(roots(), 3);
+  const playbook = new Playbook(site);
+  playbook.addHost('fw3', 130);
+  for (const it of Object.values(playbook.hosts)) it.vrrp_priority = 100;
+  await playbook.expectSuccess();
   await site.take({
     where: 'every',
-    script: `${BASE}
-    { cat testcase.nft; echo 'table inet portal { set paid { type ipv4_addr; }; }'; } >/etc/nftables.conf
-    systemctl enable --now nftables`,
+    script: `echo 'table inet portal { set paid { type ipv4_addr; }; }' >>/etc/nftables.conf
+    systemctl reload nftables`,
   });
-  await playbook(site, '-e', 'raftwall_new_cluster=true');
+  await site
+    .on('fw1')
+    .run(
+      `echo 'replication: { rules: [{ match: { protocols: [tcp], ports: [22] }, mode: sync }] }' | raftwall config apply -`,
+    );
+  await health(site.on('fw1')).toMatchObject({ problems: [], sessionsSafe: true });
   const traffic = await startTraffic(site);
-  expect((await playbook(site)).match(/changed=0 .* failed=0/g)).toHaveLength(3);
   await expectLiveSettings(site);
   await expectLastingDrain(site);
   await traffic.expectAlive();
@@ -136,7 +98,7 @@ it('Ansible sets a cluster up, and no session is lost in changes of settings, a 
   for (const name of ['fw1', 'fw2', 'fw3']) {
     const machine = site.on(name);
     await machine.run('raftwall leave');
-    expect(await machine.run(`grep -v '^#' ${CONF}\nkeepalived -t`)).not.toContain('raftwall');
+    await machine.run('test ! -e /etc/keepalived/raftwall\nkeepalived -t');
     expect(await machine.run('systemctl is-active raftwalld keepalived || true')).toBe(
       `inactive\n${name === 'fw3' ? 'active' : 'inactive'}\n`,
     );

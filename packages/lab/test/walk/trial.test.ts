@@ -1,55 +1,15 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { configuration } from '../../src/conntrackd.ts';
 import { plan } from '../../src/index.ts';
-import { keepalivedOfPair } from '../setup/conntrackd-pair.ts';
-import { DebianSite, health, OWN_RULES, sharedRoots } from './debian-site.ts';
-import { stepsOf } from './readme.ts';
+import { conntrackdPair, KEEPALIVED, SCRIPT, SYSCTLS } from './conntrackd-site.ts';
+import { health, sharedRoots } from './debian-site.ts';
 
 const roots = sharedRoots();
-const SCRIPT = '/etc/conntrackd/primary-backup.sh';
-const KEEPALIVED = '/etc/keepalived/keepalived.conf';
-const SYSCTLS = `sysctl -a 2>/dev/null | grep -E '^net.(netfilter|ipv4.conf.all)' | grep -vE '_(count|events) '`;
 const stateOf = (it) =>
   it.run(`nft -s list ruleset; ${SYSCTLS}; stat -c '%a %G' ${KEEPALIVED}; cat ${KEEPALIVED}`);
 
-/** Debian's conntrackd with its cache and its notify script, and the package of raftwall beside it. */
-async function conntrackdPair() {
-  const [install] = stepsOf('README.md');
-  roots().download(`${install.script.trim()} conntrackd`);
-  const site = await DebianSite.create(roots(), 2);
-  for (const [at, machine] of [site.on('fw1'), site.on('fw2')].entries()) {
-    await machine.run('apt-get install -y conntrackd procps && systemctl stop conntrackd');
-    const before = await machine.run(SYSCTLS);
-    await machine.run(`${install.script}\nsystemctl restart systemd-sysctl`);
-    expect(await machine.run(SYSCTLS)).toBe(before);
-    const conntrackd = configuration('/var/lock', at + 1, 2 - at, true).replace(
-      'General {',
-      '$& Systemd on',
-    );
-    writeFileSync(
-      join(machine.root, 'etc/conntrackd/conntrackd.conf'),
-      conntrackd.replace('conntrackd.lock', 'conntrack.lock'),
-    );
-    writeFileSync(
-      join(machine.root, KEEPALIVED),
-      keepalivedOfPair(SCRIPT, `state BACKUP\n    priority ${at === 0 ? 150 : 100}`),
-      { mode: 0o600 },
-    );
-    // The notify script starts a second conntrackd if the first does not answer yet.
-    await machine.run(`${OWN_RULES}
-      install /usr/share/doc/conntrackd/examples/sync/primary-backup.sh ${SCRIPT}
-      systemctl start conntrackd
-      systemctl start keepalived`);
-  }
-  await expect.poll(() => site.on('fw1').run('ip address')).toContain(plan.virtualLeft);
-  return site;
-}
-
 it('trial, accept, a crash, abort and another crash lose no session, and leave the firewalls as they were', async () => {
-  const site = await conntrackdPair();
+  const site = await conntrackdPair(roots());
   const [fw1, fw2] = [() => site.on('fw1'), () => site.on('fw2')];
   const states = () => Promise.all([fw1(), fw2()].map(stateOf));
   const originals = await states();
