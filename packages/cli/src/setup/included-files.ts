@@ -28,10 +28,13 @@ export class IncludedFiles {
 
   /** keepalived resolves names as it reads, so these lines come first. */
   setGlobal(lines: readonly string[]): void {
-    const { file } = this.#source;
+    const { file, conf } = this.#source;
     const path = globalFileOf(file);
     this.#write(path, lines);
     if (!this.#isIncluded(path)) this.#editor.prepend(file, includeLine(path, file));
+    // keepalived ignores a first line with a byte-order mark.
+    if (conf.remarks.some(({ severity }) => severity === 'error'))
+      this.#editor.dropByteOrderMark(file);
   }
 
   /** For a `vrrp_sync_group` or a `vrrp_instance`. The last line with a keyword counts, so these lines come last. */

@@ -40,11 +40,15 @@ export function placeMember(peersOf: (group: string) => readonly Peer[]): Placer
   };
 }
 
-/** A repeated `init` or `join` keeps the priorities of a file that has the track file. */
-export const placeAgain: Placer = (reading, band, id) =>
-  reading.weight > 0 && reading.scriptWeight !== 0 && band !== undefined
-    ? { ready: reading.standing.before, weight: reading.weight, band }
-    : placeMember(() => [])(reading, band, id);
+/** A repeated setup keeps the priorities of a file that has the track file. With a new `nopreempt`, all take the first firewall's. */
+export const placeAgain: Placer = (reading, band, id) => {
+  const { weight, scriptWeight, standing, unit } = reading;
+  if (weight === 0 || scriptWeight === 0 || band === undefined) {
+    return placeMember(() => [])(reading, band, id);
+  }
+  const equal = unit.instances.some((it) => it.nopreempt) ? band.ranks?.[0]?.ready : undefined;
+  return { ready: equal ?? standing.before, weight, band };
+};
 
 /** A MASTER that lowers its priority may lose the VIPs. */
 function requireHarmless(reading: UnitReading, { ready }: Placement, peers: readonly Peer[]): void {

@@ -56,8 +56,13 @@ export class SourceEditor {
     const mark = source.text.startsWith(byteOrderMark) ? byteOrderMark.length : 0;
     const head = source.text.slice(mark, source.pieces[0]?.start);
     const start = mark + (/^[\s\S]*\n[ \t\r]*\n/.exec(head)?.[0].length ?? 0);
-    if (mark > 0) source.edits.push({ start: 0, end: mark, text: '' });
+    this.dropByteOrderMark(file);
     this.#edit(source, start, start, `${line}\n`);
+  }
+
+  dropByteOrderMark(file: string): void {
+    const source = this.#source(file);
+    if (source.text.startsWith(byteOrderMark)) this.#edit(source, 0, byteOrderMark.length, '');
   }
 
   /** Inserts lines at the start of a block. Each two leading spaces of a line become one level of the file's indentation. */

@@ -82,7 +82,7 @@ export class UnitReading {
         .filter(({ kind, weight }) => weight !== 0 && (kind === 'file') === isFile)
         .map(({ weight }) => Math.abs(weight));
     const before = this.readyOf(this.#lowest);
-    const preempts = instances.every(({ nopreempt }) => !nopreempt);
+    const preempts = instances.every((it) => !asWritten(it).nopreempt);
     const vipsOf = ({ addresses }: VrrpInstance): string =>
       addresses
         .map((it) => it.address)

@@ -125,6 +125,11 @@ it('the written priority counts again when nopreempt is removed', async () => {
   expect(await advertised(root)).toEqual([110, 110]);
 });
 
+it('drops a byte-order mark that would hide the first include', async () => {
+  const root = await setUp(`\ufeff${template('priority 150')}`);
+  expect(await advertised(root)).toEqual([150, 150]);
+});
+
 it('O1: --dry-run shows every line that it would write, and no password', async () => {
   const root = directoryWith({ [MAIN]: template('priority 150').replace(/.*include.*\n/g, '') });
   const shown = await init(root, '--dry-run');

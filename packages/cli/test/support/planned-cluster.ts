@@ -6,7 +6,7 @@ import { priorityRuleOf, readKeepalivedConf } from '@raftwall/keepalived/conf';
 import { inspectMachine, type Machine } from '../../src/setup/machine.ts';
 import { type Plan, planFirewall, planNode, readKeepalived } from '../../src/setup/plan.ts';
 import type { Placement } from '../../src/setup/priorities.ts';
-import { placeMember } from '../../src/setup/realignment.ts';
+import { placeAgain, placeMember } from '../../src/setup/realignment.ts';
 import { vrrpSettings } from '../../src/setup/vrrp-settings.ts';
 import { wholeConf } from './whole-conf.ts';
 
@@ -73,6 +73,12 @@ export class PlannedFirewall {
     const voters = issuer ? [{ id: issuer.id, address: '127.0.0.2:7650' }] : [];
     const own = { id: this.id, address: '127.0.0.1:7650', apiListen: '127.0.0.1:7680' };
     this.#apply(await planNode(settings, { ...own, isWitness: false, voters }, machine));
+  }
+
+  /** A repeated `init`, `join` or `up`. */
+  async repeat(): Promise<void> {
+    const tuning = { bands: this.bands, place: placeAgain };
+    this.#apply(await planFirewall(this.config, tuning, this.machine, false));
   }
 
   /** `keepalived-update`. @param cluster The MASTER first. */

@@ -104,6 +104,17 @@ describe.each<[string, (firewall: PlannedFirewall, priority: number) => string]>
   });
 });
 
+it.each(['repeat', 'update'])(
+  '%s makes the priorities equal for a new nopreempt',
+  async (command) => {
+    const cluster = await joined(150, 140);
+    for (const it of cluster) it.text = it.text.replace('interface eth0', '$&\n nopreempt');
+    for (const it of cluster) await it[command](cluster);
+    expect(cluster.map(({ placement }) => placement.ready)).toEqual([150, 150]);
+    expect(await updated(cluster)).toEqual([150, 150, 74]);
+  },
+);
+
 it('keeps the differences that weighted checks depend on, and raises the weight', async () => {
   const cluster = rewrite(await joined(100, 100), [150, 100], 20, -30);
   expect(await updated(cluster)).toEqual([190, 140, 51]);
