@@ -14,7 +14,7 @@ import type { Tuning } from '../setup/keepalived-edits.ts';
 import { placeFirst, placeJoiner } from '../setup/placement.ts';
 import { keepalivedOfNewNode, type Plan, planNewFirewall } from '../setup/plan.ts';
 import { editKeepalived } from '../setup/procedure.ts';
-import { applyGrant } from '../setup/read-access.ts';
+import { applyGrant, readAccessFor } from '../setup/read-access.ts';
 import { placeAgain } from '../setup/realignment.ts';
 import {
   activateKeepalived,
@@ -34,8 +34,8 @@ import { inTurn } from './turn.ts';
 const undone = 'keepalived and conntrackd are as they were before. Run raftwall up again.';
 
 /** The plan for a firewall of a cluster with these settings. */
-export function planBeside(
-  { config, machine }: Site,
+export async function planBeside(
+  { config, fileConfig, machine }: Site,
   settings: ClusterSettings,
   tuning: Tuning,
 ): Promise<Plan> {
@@ -45,7 +45,13 @@ export function planBeside(
     ? keepalivedOfNewNode({ ...settings, sections }, own, machine)
     : null;
   // Until a second firewall is there, only conntrackd protects the flows.
-  return planNewFirewall(config, source, tuning, machine, config.cluster.members.length > 1);
+  const retiresConntrackd = config.cluster.members.length > 1;
+  const plan = await planNewFirewall(config, source, tuning, machine, retiresConntrackd);
+  const lacksVips = fileConfig.vrrp?.groups.some((it) => it.virtualAddresses.length === 0);
+  if (config.kernel.apply || source === null || !lacksVips) return plan;
+  // In a trial only the VIPs show which firewall is MASTER, and raftwalld reads them from keepalived.conf.
+  const { grants, notes } = readAccessFor(source, machine);
+  return { ...plan, grants, notes: [...plan.notes, ...notes] };
 }
 
 /** The first firewall chooses the priorities as `init` does, and the others follow as with `join`. */
