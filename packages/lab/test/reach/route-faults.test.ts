@@ -44,18 +44,20 @@ it('P8: beside a script that sends mail, a route that is lost in a reboot is an 
     addServers,
   ));
 
-it('P9: the traffic leaves a MASTER that loses the ip rule for a second uplink', () => {
-  const rule = `from ${plan.hostA} lookup 100`;
+it.for([
   // The main uplink, on eth2, does not lead to the server.
-  const lines = [
-    'route add default via 10.77.0.99',
-    `route add default via ${plan.hostB} table 100`,
-    `rule add ${rule}`,
-  ];
-  const fault = (_, { namespace }) => namespace.ip([`rule del ${rule}`]);
-  const expected = { host: remote.plain, fault, named: /table 100/, withinMs: 7_000 };
-  return withCluster(gatewaySite({ lines }), (it) => expectHandOver(it, expected), addServers);
-});
+  ['takes the main uplink', 'route add default via 10.77.0.99'],
+  ['is refused', 'route add unreachable default'],
+])(
+  'P9: the traffic leaves a MASTER that loses the ip rule for a second uplink, if it then %s',
+  ([, mainRoute]) => {
+    const rule = `from ${plan.hostA} lookup 100`;
+    const lines = [mainRoute, `route add default via ${plan.hostB} table 100`, `rule add ${rule}`];
+    const fault = (_, { namespace }) => namespace.ip([`rule del ${rule}`]);
+    const expected = { host: remote.plain, fault, named: /table 100/, withinMs: 7_000 };
+    return withCluster(gatewaySite({ lines }), (it) => expectHandOver(it, expected), addServers);
+  },
+);
 
 it('P11: beside 60,000 blackholes, a standby that lacks a route is named', () => {
   const blackholes = Array.from(

@@ -1,7 +1,7 @@
 import { Disputes, lastingMs } from './disputes.ts';
 import { type Compared, evidenceMs } from './findings.ts';
 import type { Layout } from './layout.ts';
-import { describeLeg, isOwnChange, type LegInputs } from './legs.ts';
+import { describeLeg, isOwnChange, isRuleLost, type LegInputs, rulesOf } from './legs.ts';
 import type { MeasuredPath } from './messages.ts';
 import type { NetworkTables, NextHop, Route } from './network.ts';
 import { roundMs } from './pace.ts';
@@ -32,6 +32,8 @@ interface Entry {
   workedAtMs: number;
   /** The routes from before this firewall changed its answer, until no standby has them either. */
   former: Pair<Route> | null;
+  /** The ip rules of both routes, while the firewall forwarded the path. */
+  rules: Pair<readonly string[]>;
   changedAtMs: number;
   sentAtMs: number;
   /** When a standby first and last routed it differently. */
@@ -43,6 +45,8 @@ interface Entry {
 
 /** The active node's side of the route checks. It measures its paths in turn, for the standbys to compare. */
 export class ActiveRoutes {
+  /** How often a path with an ip rule was newly refused. Only the kernel's tables show whether that rule is gone. */
+  refusals = 0;
   readonly #node: string;
   readonly #dependencies: ActiveRoutesDependencies;
   readonly #sample: PathSample;
@@ -153,8 +157,13 @@ export class ActiveRoutes {
     const before = entry.former ?? (Number.isFinite(entry.workedAtMs) ? path.routes : null);
     const results = path.measure(this.#dependencies.network);
     const isAgreed = nowMs - Math.max(entry.changedAtMs, ...entry.betterAtMs.values()) > evidenceMs;
+    const isSettled = entry.former !== null && isAgreed;
     const formerOf = (at: 0 | 1): Route | undefined => {
-      if (before === null || !isForwarded(results) || (entry.former && isAgreed)) return undefined;
+      if (before === null || isSettled) return undefined;
+      // Without its rule, a packet may meet the `unreachable` route that keeps it out of the main table.
+      if (results[at] === 'refused')
+        return isRuleLost(entry.rules[at], inputs) ? before[at] : undefined;
+      if (!isForwarded(results)) return undefined;
       const isChanged = !leadAlike(before[at], results[at]);
       return isChanged && isOwnChange(before[at], results[at], inputs) ? before[at] : undefined;
     };
@@ -162,6 +171,14 @@ export class ActiveRoutes {
       describeLeg(path.queries[0], results[0], formerOf(0), inputs),
       describeLeg(path.queries[1], results[1], formerOf(1), inputs),
     ] as const;
+    const isNewlyRefused = (at: 0 | 1): boolean =>
+      results[at] === 'refused' &&
+      entry.measured?.legs[at].result !== 'refused' &&
+      entry.rules[at].length > 0;
+    if (isNewlyRefused(0) || isNewlyRefused(1)) this.refusals += 1;
+    if (isForwarded(results))
+      entry.rules = [rulesOf(results[0], inputs), rulesOf(results[1], inputs)];
+    else if (isSettled) entry.rules = [[], []];
     if (entry.former === null) entry.changedAtMs = nowMs;
     entry.former = legs.some((it) => it.former) ? before : null;
     entry.measured = { id, legs };
@@ -208,6 +225,7 @@ export class ActiveRoutes {
       measuredAtMs: 0,
       workedAtMs: Number.NEGATIVE_INFINITY,
       former: null,
+      rules: [[], []],
       changedAtMs: 0,
       sentAtMs: 0,
       disputedSinceMs: Number.POSITIVE_INFINITY,

@@ -35,7 +35,7 @@ export class ActiveSide {
   readonly #dependencies: ActiveSideDependencies;
   #hosts: readonly Neighbor[];
   #tables: NetworkTables | null = null;
-  #read = { atMs: Number.NEGATIVE_INFINITY, flowsVersion: '' };
+  #read = { atMs: Number.NEGATIVE_INFINITY, flowsVersion: '', refusals: 0 };
   #isReading = false;
   #classes: { readonly made: FlowClasses; readonly key: string; readonly serial: number } | null =
     null;
@@ -95,6 +95,7 @@ export class ActiveSide {
 
   get #tablesPeriodMs(): number {
     if (this.#tables === null) return tablesMs.searching;
+    if (this.#read.refusals !== this.routes.refusals) return 0;
     if (this.#read.flowsVersion === this.#dependencies.flowsVersion()) return tablesMs.atRest;
     const isSearching = this.plan?.some((it) => it.gateways.length + it.hosts.length === 0);
     const entries = this.#tables.routes.length + this.#tables.neighbors.length;
@@ -105,7 +106,11 @@ export class ActiveSide {
     const { network, flowsVersion, onTables, onError } = this.#dependencies;
     this.#isReading = true;
     // The next read then falls on a round.
-    this.#read = { atMs: nextBeatMs(nowMs, roundMs) - roundMs, flowsVersion: flowsVersion() };
+    this.#read = {
+      atMs: nextBeatMs(nowMs, roundMs) - roundMs,
+      flowsVersion: flowsVersion(),
+      refusals: this.routes.refusals,
+    };
     try {
       const tables = await network.readTables();
       const connected = [...layout.links.values()].map((it) => it.networks);

@@ -21,7 +21,7 @@ export function describeLeg(
   former: Route | undefined,
   inputs: LegInputs,
 ): Leg {
-  if (!isRoute(result)) return { query, result, comesWith: null };
+  if (!isRoute(result)) return { query, result, comesWith: null, ...(former && { former }) };
   const link = inputs.layout.links.get(result.hops[0]!.link);
   const linkName = partName.link(result.hops[0]!.link);
   const isVips = result.origin === 'connected' && link?.virtualNetworks.includes(result.network);
@@ -47,6 +47,19 @@ export function isOwnChange(former: Route, route: Route, inputs: LegInputs): boo
     route.table === former.table ? bitsOf(route) >= bitsOf(former) : route.table !== mainTable;
   const isGiven = ({ origin }: Part): boolean => origin !== 'standby' && origin !== 'later';
   return !isOverruled || !partsOf(route, inputs).some(isGiven);
+}
+
+/** The names of the ip rules that may have chosen this route. */
+export function rulesOf(route: Route, inputs: LegInputs): string[] {
+  const [, ...rules] = partsOf(route, inputs);
+  return rules.map((it) => it.name);
+}
+
+/** @param rules from `rulesOf`, while the route was in use */
+export function isRuleLost(rules: readonly string[], { tables }: LegInputs): boolean {
+  const isPresent = (name: string): boolean =>
+    tables.rules.some((it) => partName.rule(it) === name);
+  return !rules.every(isPresent);
 }
 
 /** The kernel does not name the ip rule that has matched, so all rules for the route's table count. */

@@ -84,7 +84,7 @@ export function compareRoutes(
   };
 }
 
-/** The direction whose route the active node has lost or changed; -1 if it has both. A refusal may be an operator's blackhole, so it does not count. */
+/** The direction whose route the active node has lost or changed; -1 if it has both. A refusal by itself may be an operator's blackhole, so it does not count. */
 export function lostLegOf(legs: Pair<Leg>): number {
   const isLooped = isHairpin([legs[0].result, legs[1].result]);
   return legs.findIndex(({ result, former }, at) => {

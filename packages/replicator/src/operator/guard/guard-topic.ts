@@ -2,7 +2,7 @@ import { formats, topic } from '../../calls/topic.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
 
 /** A `hand-over` leaves a MASTER with a failed path. It is under way before its origin begins to watch. */
-export type MoveKind = 'transfer' | 'drain' | 'failback' | 'drill' | 'hand-over';
+type MoveKind = 'transfer' | 'drain' | 'failback' | 'drill' | 'hand-over';
 
 /** A move that is a choice. Its *origin* is the firewall that carries the traffic before it. */
 export interface MovePlan {
