@@ -95,9 +95,12 @@ export class Departure {
 
   async #drain(): Promise<void> {
     const { groups, consensus, routes, steering, policy } = this.#dependencies;
-    const { leaveMs } = this.#options;
+    const { leaveMs, settleMs } = this.#options;
     const undrains = this.#undrains;
     if (this.#isSuccessorComing) await this.#until(() => !this.#isSuccessorComing, leaveMs);
+    // While leadership moves, no member has a quorum.
+    const isElecting = (): boolean => !consensus.status().quorum && this.#hasSuccessor();
+    if (isElecting()) await this.#until(() => !isElecting(), settleMs);
     const active = (): MovingGroup | undefined => groups.find(({ isActive }) => isActive);
     // Without a quorum, a new MASTER cannot become active.
     const isMaster = policy.movesVips && groups.some(({ activity }) => activity.mastering);

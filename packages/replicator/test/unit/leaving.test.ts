@@ -188,8 +188,23 @@ describe('V4 leaving', () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
     cluster.elect('');
-    await expect(fw1.replicator.drain()).rejects.toMatchObject({ code: 'not-ready' });
+    const refused = expect(fw1.replicator.drain()).rejects.toMatchObject({ code: 'not-ready' });
+    await Promise.all([refused, cluster.clock.advance(1_100)]);
     expect(fw1.trackFile).toBe(1);
+  });
+
+  it('V4 a drain waits for a leadership transfer that is under way', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
+    cluster.elect('');
+    const drained = fw1.replicator.drain();
+    await cluster.clock.advance(50);
+    cluster.elect('fw1');
+    await cluster.clock.advance(500);
+    fw1.setVrrp('BACKUP');
+    fw2.setVrrp('MASTER');
+    await Promise.all([drained, cluster.clock.advance(3_000)]);
+    expect(fw2.replicator.first.isActive).toBe(true);
   });
 
   it('V4 a drain is refused on a MASTER that has taken over without a quorum', async () => {
@@ -199,7 +214,7 @@ describe('V4 leaving', () => {
     fw2.connected = false;
     fw2.setVrrp('MASTER');
     const refused = expect(fw2.replicator.drain()).rejects.toMatchObject({ code: 'not-ready' });
-    await Promise.all([refused, cluster.clock.advance(1_000)]);
+    await Promise.all([refused, cluster.clock.advance(1_100)]);
   });
 
   it('V4 leaving: what was captured in the last window is in the log before the release', async () => {
