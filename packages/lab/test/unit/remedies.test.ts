@@ -17,6 +17,8 @@ const setupTest = readdirSync(setup)
 const afterPowerCuts = 'old-sets-used';
 /** This one needs systemd. test/walk/reboot.test.ts applies its remedies. */
 const withSystemd = 'service-not-enabled';
+/** This one needs live sessions that fail. test/moves/bad-moves.test.ts applies its remedy. */
+const afterBadMove = 'move-failed';
 /** The lab's kernel has no SELinux. test/package/selinux.test.ts checks the module that this command loads. */
 const selinux = /^semodule /;
 /** These need IPVS or the mode strict. cli/test/unit/host-remedies.test.ts applies them to files. */
@@ -27,7 +29,7 @@ const hostWide =
 
 it('each problem whose remedy has a command or lines has a case in test/remedies', () => {
   const untested = Object.entries(problemKinds)
-    .filter(([code]) => code !== afterPowerCuts && code !== withSystemd)
+    .filter(([code]) => ![afterPowerCuts, withSystemd, afterBadMove].includes(code))
     .filter(([code, { remedy }]) => isApplicable(remedy) && !setupTest.includes(`repair('${code}'`))
     .filter(
       ([code, { remedy, localCheck }]) =>

@@ -22,7 +22,6 @@ async function resultsAfter(event, hasTraffic: boolean) {
 it.each([
   ['a power loss', ({ active }) => active.losePower()],
   ['a failed path', ({ active }) => oneSidedFaults['blocked ports'](active.paths, true)],
-  ['a forced drain', ({ active }) => active.daemon.admin.drain(false, true)],
 ])('the new MASTER records that the traffic flows after %s', async (_, event) => {
   expect(await resultsAfter(event, true)).toMatchObject({
     move: 'failover',
@@ -36,20 +35,22 @@ it('a failover without traffic proves nothing', async () => {
   expect(result).toMatchObject({ move: 'failover', result: 'untested' });
 });
 
-it('a transfer has only the result of its origin', async () => {
-  const result = await resultsAfter(({ standbys, site }) => transfer(standbys[0], site), true);
-  expect(result).toMatchObject({ move: 'transfer' });
+it.each([
+  ['transfer', ({ standbys, site }) => transfer(standbys[0], site)],
+  ['drain', ({ active }) => active.daemon.admin.drain(false, true)],
+])('a %s has only the result of its origin, also if it is forced', async (move, event) => {
+  expect(await resultsAfter(event, true)).toMatchObject({ move });
 });
 
 it.each([
   [true, null],
   [false, 'Sessions stalled.'],
-])('a forced move clears a failed one only if traffic flows: %s', async (hasTraffic, failure) => {
+])('a failover clears a failed move only if traffic flows: %s', async (hasTraffic, failure) => {
   let bars = null;
   await resultsAfter(({ active, standbys }) => {
     bars = standbys[0].daemon.moveBars;
     bars.noteFailure('Sessions stalled.');
-    return active.daemon.admin.transfer(standbys[0].id, null, true);
+    active.losePower();
   }, hasTraffic);
   expect(bars.failure).toBe(failure);
 });
