@@ -800,8 +800,8 @@ tests:
               summary: "edge: Unplanned failover from fw1 to fw2"
               description: "The cause is node-lost. This alert lasts for five minutes, or until fw1 answers again. `raftwall events` has the details."
               members: fw1
-              runbook: docs/operations/runbook.md#raftwallfailover
-              runbook_url: file:///usr/share/doc/raftwall/operations/runbook.md#raftwallfailover
+              runbook: docs/operations/troubleshooting.md#raftwallfailover
+              runbook_url: file:///usr/share/doc/raftwall/operations/troubleshooting.md#raftwallfailover
   - name: RaftwallFailover is silent on a healthy cluster
     interval: 30s
     input_series:
@@ -1000,8 +1000,8 @@ tests:
               summary: "core: A failure now may lose sessions"
               description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
               members: fw1, fw2
-              runbook: docs/operations/runbook.md#raftwallsessionsunsafe
-              runbook_url: https://wiki.example/raftwall/operations/runbook.md#raftwallsessionsunsafe
+              runbook: docs/operations/troubleshooting.md#raftwallsessionsunsafe
+              runbook_url: https://wiki.example/raftwall/operations/troubleshooting.md#raftwallsessionsunsafe
   - name: A member of the same name in another cluster does not count as reachable
     interval: 30s
     input_series:

@@ -29,8 +29,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Unplanned failover from {{ $labels.member }} to {{ $labels.to }}"
           description: "The cause is {{ $labels.cause }}. This alert lasts for five minutes, or until {{ $labels.member }} answers again. `raftwall events` has the details."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallfailover
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallfailover'
+          runbook: docs/operations/troubleshooting.md#raftwallfailover
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwallfailover'
       - alert: RaftwallDown
         expr: "raftwall:down unless on (job, cluster, member) raftwall:maintenance"
         for: 30s
@@ -40,8 +40,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}raftwalld does not answer on {{ $labels.member }}"
           description: "Prometheus could not scrape {{ $labels.instance }} for 30 s. If the firewall is up, its kernel keeps forwarding, but it cannot take over."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwalldown
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwalldown'
+          runbook: docs/operations/troubleshooting.md#raftwalldown
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwalldown'
       - alert: RaftwallLeaderChanges
         expr: "max by (job, cluster) (increase(raftwall_raft_leader_changes_total[10m])) - sum by (job, cluster) (increase(raftwall_raft_transfers_total[10m])) > 5 unless on (job, cluster) max_over_time(raftwall:maintenance[10m])"
         labels:
@@ -50,8 +50,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The leader changes too often"
           description: "More than five unplanned changes of leader in ten minutes: the network or a disk is slower than the election timeout."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallleaderchanges
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallleaderchanges'
+          runbook: docs/operations/troubleshooting.md#raftwallleaderchanges
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwallleaderchanges'
       - alert: RaftwallCommitSlow
         expr: "(histogram_quantile(0.99, sum by (job, cluster, instance, le) (rate(raftwall_raft_proposal_seconds_bucket[2m]))) > 0.1 unless on (job, cluster, instance) raftwall_quorum == 0) * on (job, cluster, instance) group_left (member) raftwall:target unless on (job, cluster, member) raftwall:maintenance"
         for: 4m
@@ -61,8 +61,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Commits are slow on {{ $labels.member }}"
           description: "The slowest 1 % of commits take more than 100 ms."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallcommitslow
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallcommitslow'
+          runbook: docs/operations/troubleshooting.md#raftwallcommitslow
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwallcommitslow'
       - alert: RaftwallLoopLate
         expr: "(histogram_quantile(0.99, sum by (job, cluster, instance, le) (rate(raftwall_raft_loop_delay_seconds_bucket[2m]))) > 0.1) * on (job, cluster, instance) group_left (member) raftwall:target unless on (job, cluster, member) raftwall:maintenance"
         for: 3m
@@ -72,8 +72,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The main loop of {{ $labels.member }} is late"
           description: "Timers run more than 100 ms late: the firewall is short of CPU, which delays replication and elections."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwalllooplate
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwalllooplate'
+          runbook: docs/operations/troubleshooting.md#raftwalllooplate
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwalllooplate'
       - alert: RaftwallDiskSlow
         expr: "(histogram_quantile(0.99, sum by (job, cluster, instance, le) (rate(raftwall_log_append_seconds_bucket[2m]))) > 0.1) * on (job, cluster, instance) group_left (member) raftwall:target unless on (job, cluster, member) raftwall:maintenance"
         for: 3m
@@ -83,8 +83,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The disk of {{ $labels.member }} is slow"
           description: "The slowest 1 % of log writes take more than 100 ms."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwalldiskslow
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwalldiskslow'
+          runbook: docs/operations/troubleshooting.md#raftwalldiskslow
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwalldiskslow'
       - alert: RaftwallSnapshotFailing
         expr: "(increase(raftwall_raft_snapshot_failures_total[15m]) > 3) * on (job, cluster, instance) group_left (member) raftwall:target unless on (job, cluster, member) raftwall:maintenance"
         labels:
@@ -93,8 +93,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Snapshots fail on {{ $labels.member }}"
           description: "More than three snapshots or transfers failed in 15 minutes: the log cannot be compacted, or a member cannot catch up."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallsnapshotfailing
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallsnapshotfailing'
+          runbook: docs/operations/troubleshooting.md#raftwallsnapshotfailing
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwallsnapshotfailing'
       - alert: RaftwallKernelLag
         expr: "(raftwall_applied_index - raftwall_kernel_index > 10000 and raftwall_witness == 0 unless raftwall_trial == 1) * on (job, cluster, instance) group_left (member) raftwall:target unless on (job, cluster, member) raftwall:maintenance"
         for: 4m
@@ -104,8 +104,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The kernel of {{ $labels.member }} lags behind the table"
           description: "More than 10,000 entries are not in the kernel yet."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallkernellag
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallkernellag'
+          runbook: docs/operations/troubleshooting.md#raftwallkernellag
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwallkernellag'
       - alert: RaftwallKernelNearlyFull
         expr: "(raftwall_kernel_entries / (raftwall_kernel_entries_max > 0) > 0.85) * on (job, cluster, instance) group_left (member) raftwall:target unless on (job, cluster, member) raftwall:maintenance"
         for: 90s
@@ -115,8 +115,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The connection-tracking table of {{ $labels.member }} is nearly full"
           description: "It is above 85 % of its limit. At 90 %, no more flows are injected and the node is not ready."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallkernelnearlyfull
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallkernelnearlyfull'
+          runbook: docs/operations/troubleshooting.md#raftwallkernelnearlyfull
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwallkernelnearlyfull'
       - alert: RaftwallKernelRefuses
         expr: '(sum by (job, cluster, instance) (rate(raftwall_kernel_failures_total{errno!="EEXIST",errno!="ENOENT"}[5m])) > 1) * on (job, cluster, instance) group_left (member) raftwall:target unless on (job, cluster, member) raftwall:maintenance'
         for: 2m
@@ -126,8 +126,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The kernel of {{ $labels.member }} refuses commands"
           description: "More than one command per second fails with an error other than EEXIST or ENOENT."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallkernelrefuses
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallkernelrefuses'
+          runbook: docs/operations/troubleshooting.md#raftwallkernelrefuses
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwallkernelrefuses'
       - alert: RaftwallUncommittedOld
         expr: "(raftwall_oldest_uncommitted_seconds > 2 unless on (job, cluster, instance) raftwall_quorum == 0) * on (job, cluster, instance) group_left (member) raftwall:target unless on (job, cluster, member) raftwall:maintenance"
         for: 30s
@@ -137,8 +137,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Captured flows of {{ $labels.member }} do not commit"
           description: "The node has a quorum, but its oldest captured change has waited for more than 2 s."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwalluncommittedold
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwalluncommittedold'
+          runbook: docs/operations/troubleshooting.md#raftwalluncommittedold
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwalluncommittedold'
       - alert: RaftwallOverruns
         expr: "(increase(raftwall_kernel_event_overruns_total[10m]) > 3) * on (job, cluster, instance) group_left (member) raftwall:target unless on (job, cluster, member) raftwall:maintenance"
         for: 4m
@@ -148,8 +148,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The kernel drops events on {{ $labels.member }}"
           description: "More than three overruns in ten minutes. A resync repairs each of them, but costs CPU."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwalloverruns
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwalloverruns'
+          runbook: docs/operations/troubleshooting.md#raftwalloverruns
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwalloverruns'
       - alert: RaftwallNoQuorum
         expr: '(max by (job, cluster, instance) (raftwall:cause{code=~"no-quorum"})) * on (job, cluster, instance) group_left (member) raftwall:target'
         for: 30s
@@ -159,8 +159,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}{{ $labels.member }} has no quorum"
           description: "This node cannot commit new flows, so a failover can lose them. `raftwall status` shows each member's connection error."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallnoquorum
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallnoquorum'
+          runbook: docs/operations/troubleshooting.md#no-quorum
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#no-quorum'
       - alert: RaftwallNoActiveNode
         expr: '(sum by (job, cluster, group) (raftwall_active) == 0 and on (job, cluster) max by (job, cluster) (raftwall:cause{code=~"no-active-node"})) or on (job, cluster) max by (job, cluster) (raftwall:cause{code=~"no-active-node"})'
         for: 30s
@@ -170,8 +170,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}No node is active"
           description: "Flows are not being replicated, so a failover now would lose the new ones."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallnoactivenode
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallnoactivenode'
+          runbook: docs/operations/troubleshooting.md#no-active-node
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#no-active-node'
       - alert: RaftwallNoStandby
         expr: 'max by (job, cluster) (raftwall:cause{code=~"no-standby"})'
         for: 1m
@@ -181,8 +181,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}No standby can take over"
           description: "Only the active node is ready. If it fails, established connections break."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallnostandby
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallnostandby'
+          runbook: docs/operations/troubleshooting.md#no-standby
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#no-standby'
       - alert: RaftwallCoverageLow
         expr: 'max by (job, cluster) (raftwall:cause{code=~"flows-not-replicated"} and raftwall:cause{severity="error"}) unless min by (job, cluster) (raftwall_trial + raftwall_witness) == 1'
         for: 1m
@@ -192,8 +192,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Some flows would not survive a failover"
           description: "More than 1 % of the forwarded flows are not replicated. `raftwall doctor` names them."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallcoveragelow
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallcoveragelow'
+          runbook: docs/operations/troubleshooting.md#flows-not-replicated
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#flows-not-replicated'
       - alert: RaftwallSyncUnprotected
         expr: '((increase(raftwall_sync_unprotected_flows_total[5m]) > 0) * on (job, cluster, instance) group_left (member) raftwall:target and on (job, cluster, instance) max without (code, severity) (raftwall:cause{code=~"sync-unprotected"} unless on (job, cluster, instance, member) raftwall_member_reachable)) or on (job, cluster, instance) max without (code, severity) (raftwall:cause{code=~"sync-unprotected"} unless on (job, cluster, instance, member) raftwall_member_reachable)'
         for: 30s
@@ -203,8 +203,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}{{ $labels.member }} opened flows in mode sync before they were replicated"
           description: "A failover could have lost them. The reason is {{ $labels.reason }}."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallsyncunprotected
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallsyncunprotected'
+          runbook: docs/operations/troubleshooting.md#sync-unprotected
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#sync-unprotected'
       - alert: RaftwallAsymmetricTraffic
         expr: 'max by (job, cluster, member, level) (label_replace(raftwall:cause{code=~"asymmetric-traffic|asymmetric-connections"}, "level", "$1", "severity", "(.*)"))'
         labels:
@@ -213,8 +213,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Asymmetric traffic passes {{ $labels.member }}, but replication.asymmetric is not set"
           description: "New sessions on such paths do not open. `raftwall status` names an example."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallasymmetrictraffic
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallasymmetrictraffic'
+          runbook: docs/operations/troubleshooting.md#asymmetric-traffic
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#asymmetric-traffic'
       - alert: RaftwallNotReady
         expr: 'max without (code, severity) (raftwall:cause{code=~"not-ready|member-not-ready"} unless on (job, cluster, instance, member) raftwall_member_reachable)'
         for: 1m
@@ -224,8 +224,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}{{ $labels.member }} is not ready"
           description: "Its kernel is not in sync with the table, or lacks capacity or rules. `raftwall status` names the reason."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallnotready
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallnotready'
+          runbook: docs/operations/troubleshooting.md#not-ready
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#not-ready'
       - alert: RaftwallSplitVip
         expr: 'max by (job, cluster) (raftwall:cause{code=~"split-brain"})'
         for: 5s
@@ -235,8 +235,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Split brain: two firewalls are VRRP MASTER"
           description: "VRRP advertisements are blocked. `raftwall status` names the two."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallsplitvip
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallsplitvip'
+          runbook: docs/operations/troubleshooting.md#split-brain
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#split-brain'
       - alert: RaftwallCertificateExpires
         expr: 'max without (code, severity) (raftwall:cause{code=~"certificate-expiring|certificate-expired"} unless on (job, cluster, instance, member) raftwall_member_reachable)'
         for: 1m
@@ -246,8 +246,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}A certificate of {{ $labels.member }} expires within 30 days, or has expired"
           description: "Members refuse each other without a valid one. Certificates that were issued together expire together."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallcertificateexpires
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallcertificateexpires'
+          runbook: docs/operations/troubleshooting.md#certificate-expiring
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#certificate-expiring'
       - alert: RaftwallMemberUnreachable
         expr: 'max by (job, cluster, member) (raftwall:cause{code=~"member-unreachable"}) unless on (job, cluster, member) (raftwall_member_reachable == 1 or raftwall:down)'
         for: 75s
@@ -257,8 +257,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}No other member can reach {{ $labels.member }}"
           description: "Check the member link. `raftwall status` shows the connection error."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallmemberunreachable
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallmemberunreachable'
+          runbook: docs/operations/troubleshooting.md#member-unreachable
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#member-unreachable'
       - alert: RaftwallTablesDiffer
         expr: 'max without (code, severity) (raftwall:cause{code=~"tables-differ"} unless on (job, cluster, instance, member) raftwall_member_reachable)'
         labels:
@@ -267,8 +267,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The table of {{ $labels.member }} differs from that of the active node"
           description: "Two members have different tables at the same log index. This is a bug, or faulty memory."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwalltablesdiffer
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwalltablesdiffer'
+          runbook: docs/operations/troubleshooting.md#raftwalltablesdiffer
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwalltablesdiffer'
       - alert: RaftwallTableFull
         expr: 'max by (job, cluster) (max_over_time(raftwall:cause{code=~"table-full"}[5m]))'
         labels:
@@ -277,8 +277,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The flow table is full"
           description: "New flows are not replicated, so a failover would lose them. They are added when others have closed."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwalltablefull
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwalltablefull'
+          runbook: docs/operations/troubleshooting.md#raftwalltablefull
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwalltablefull'
       - alert: RaftwallTableNearlyFull
         expr: 'max by (job, cluster) (raftwall:cause{code=~"table-nearly-full"})'
         for: 1m
@@ -288,8 +288,8 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The flow table is nearly full"
           description: "It is above 85 % of its limit. At the limit, new flows are not replicated."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwalltablenearlyfull
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwalltablenearlyfull'
+          runbook: docs/operations/troubleshooting.md#table-nearly-full
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#table-nearly-full'
       - alert: RaftwallProblem
         expr: 'max by (job, cluster, member, code, level) (label_replace(raftwall:cause{code!~"no-quorum|member-unreachable|no-active-node|no-standby|not-ready|member-not-ready|split-brain|flows-not-replicated|table-nearly-full|table-full|tables-differ|asymmetric-traffic|asymmetric-connections|sync-unprotected|certificate-expiring|certificate-expired"}, "level", "$1", "severity", "(.*)"))'
         for: 1m
@@ -310,5 +310,5 @@ groups:
           summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}A failure now may lose sessions"
           description: "The verdict has not been safe for two minutes. `raftwall status` names the reason."
           members: '{{ with $labels.member }}{{ . }}{{ else }}{{ range $at, $it := printf "raftwall:target{job=%q,cluster=%q}" $labels.job $labels.cluster | query | sortByLabel "member" }}{{ if $at }}, {{ end }}{{ $it.Labels.member }}{{ end }}{{ end }}'
-          runbook: docs/operations/runbook.md#raftwallsessionsunsafe
-          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/runbook.md#raftwallsessionsunsafe'
+          runbook: docs/operations/troubleshooting.md#raftwallsessionsunsafe
+          runbook_url: '{{ or $externalLabels.raftwall_manual "file:///usr/share/doc/raftwall" }}/operations/troubleshooting.md#raftwallsessionsunsafe'

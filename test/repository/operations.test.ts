@@ -46,15 +46,14 @@ describe('alert rules', () => {
     }
   });
 
-  it('each has its section in the runbook, and the runbook none for what does not exist', () => {
-    const sections = [...read('docs/operations/runbook.md').matchAll(/^## (\w+)$/gm)];
-    // That one links to the troubleshooting page, by the code of the problem.
-    const inRunbook = alertNames.filter((name) => name !== 'RaftwallProblem');
-    expect(sections.map(([, name]) => name).sort()).toEqual(inRunbook.sort());
-    for (const name of inRunbook) {
-      expect(alerts).toContain(`runbook: docs/operations/runbook.md#${name.toLowerCase()}\n`);
-      expect(alerts).toContain(`}}/operations/runbook.md#${name.toLowerCase()}'\n`);
-    }
+  it('each is on the troubleshooting page, and that page has none that does not exist', () => {
+    const page = read('docs/operations/troubleshooting.md');
+    const named = [...page.matchAll(/^(?:### |\| `)(Raftwall\w+)/gm)].map(([, name]) => name);
+    // That one links to the page by the code of the problem.
+    const expected = alertNames.filter((name) => name !== 'RaftwallProblem');
+    expect(new Set(named)).toEqual(new Set(expected));
+    const links = alerts.match(/runbook_url: .*\/operations\/troubleshooting\.md#/g);
+    expect(links).toHaveLength(alertNames.length);
   });
 
   it('are all that the inhibit rules name, and those stay within a cluster', () => {

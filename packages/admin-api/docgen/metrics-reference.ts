@@ -10,7 +10,7 @@ const HEAD = `# Metrics of raftwalld
 
 \`GET /metrics\` returns them in Prometheus text format. Names end with their unit, and only counters end with \`_total\`. Counters
 start at 0 when the daemon starts. \`deploy/prometheus\` has alert rules and \`deploy/grafana\` has a dashboard.
-[The runbook](../operations/runbook.md) describes the response to each alert.
+[Troubleshooting](../operations/troubleshooting.md#alerts) describes the response to each alert.
 
 This page is generated from the code (\`npm run docs\` in \`packages/admin-api\`).
 `;

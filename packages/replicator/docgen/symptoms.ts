@@ -56,7 +56,7 @@ export const symptoms: readonly Symptom[] = [
       ['One network cannot be reached.', see('path-failed', 'router-unreachable')],
       [
         'After a failover, a router still sends to the old MASTER.',
-        "Clear the router's ARP entry for the VIP. To prevent this, [repeat the gratuitous ARP or use a virtual MAC address](keepalived.md).",
+        "Clear the router's ARP entry for the VIP. To prevent this, [repeat the gratuitous ARP or use a virtual MAC address](keepalived.md#routers-that-ignore-gratuitous-arp).",
       ],
       [
         'The replies arrive at another firewall than the requests.',
@@ -106,7 +106,7 @@ export const symptoms: readonly Symptom[] = [
       ],
       [
         'The VIPs return to one firewall whenever it becomes ready.',
-        'That firewall has a higher VRRP priority. Give the firewalls equal priorities, or [delay the return](keepalived.md): add `preempt_delay SECONDS` to its instances, and run `raftwall keepalived-update`.',
+        'That firewall has a higher VRRP priority. Give the firewalls equal priorities, or [delay the return](keepalived.md#delay-a-failback): add `preempt_delay SECONDS` to its instances, and run `raftwall keepalived-update`.',
       ],
       [
         'A BACKUP becomes MASTER for a moment, under load.',
@@ -148,7 +148,7 @@ export const symptoms: readonly Symptom[] = [
     cases: [
       [
         'systemd reports an unmet condition.',
-        '`/etc/raftwall/raftwall.yaml` does not exist. Set the firewall up with `raftwall init` or `raftwall join`.',
+        '`/etc/raftwall/raftwall.yaml` does not exist. Set the firewall up with `raftwall up`, `raftwall init` or `raftwall join`.',
       ],
       [
         'The exit status is 78.',
@@ -156,11 +156,11 @@ export const symptoms: readonly Symptom[] = [
       ],
       [
         'The exit status is 74, and the disk is full.',
-        'Free some space, but keep the files in /var/lib/raftwall. Then start raftwalld.',
+        'Free some space, but keep the files in /var/lib/raftwall. If that directory has its own disk, [use a larger one](../install.md#disk). Then start raftwalld.',
       ],
       [
         'The exit status is 74, and the log reports damaged data.',
-        'Check the disk. In a pair, or if the other members have a quorum, [rejoin](#rejoin). Otherwise see [backup and recovery](backup.md).',
+        'Check the disk. In a pair, or if the other members have a quorum, [join again](members.md#join-again). Otherwise see [backup and recovery](backup.md).',
       ],
       ['The log has EADDRINUSE.', 'Another program uses the port. `ss -ltnp` names it.'],
       [
@@ -189,7 +189,7 @@ export const symptoms: readonly Symptom[] = [
       ],
       [
         'The machine has the configuration or data of an earlier node.',
-        'If it was a member of this cluster, [rejoin](#rejoin). Otherwise the message lists the files to remove.',
+        'If it was a member of this cluster, [join again](members.md#join-again). Otherwise the message lists the files to remove.',
       ],
       [
         'A check fails, for example because the rules differ.',

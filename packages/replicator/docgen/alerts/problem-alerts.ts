@@ -81,6 +81,7 @@ export const problemAlerts: Readonly<Record<string, AlertKind>> = {
     summary: 'A certificate of {{ $labels.member }} expires within 30 days, or has expired',
     description:
       'Members refuse each other without a valid one. Certificates that were issued together expire together.',
+    anchor: 'certificate-expiring',
   },
   RaftwallMemberUnreachable: {
     // A node that is cut off reports all the others. Prometheus notices a dead one up to a scrape and its timeout later.
@@ -118,7 +119,7 @@ export const problemAlerts: Readonly<Record<string, AlertKind>> = {
     severity: severityOfLevel,
     summary: '{{ or $labels.member "The cluster" }} has the problem {{ $labels.code }}',
     description: '`raftwall status` shows the cause and the remedy.',
-    runbook: 'operations/troubleshooting.md#{{ $labels.code }}',
+    anchor: '{{ $labels.code }}',
   },
 };
 

@@ -11,8 +11,8 @@ export interface AlertKind {
   readonly severity: string;
   readonly summary: string;
   readonly description: string;
-  /** Below the manual's directory. Default: its section in the runbook. */
-  readonly runbook?: string;
+  /** Its place on the troubleshooting page. Default: its own section, or else the entry of its first problem. */
+  readonly anchor?: string;
 }
 
 /** Adds the label `member` to the series of a scrape target. */

@@ -258,7 +258,7 @@ export const failoverKinds = {
     title: 'keepalived does not use the track file or its liveness script',
     isSelfExplanatory: true,
     cause:
-      'keepalived can give the VIPs to a firewall that is not ready, because only the track file and its script report readiness. Their lines are missing in keepalived.conf, keepalived was not reloaded, or its log shows that it has disabled the script. keepalived 2.3 disables the script that raftwall 0.3.0 and earlier wrote.',
+      'keepalived can give the VIPs to a firewall that is not ready, because only the track file and its script report readiness. Their lines are missing in keepalived.conf, keepalived was not reloaded, or its log shows that it has disabled the script.',
     remedy: 'Run `raftwall keepalived-update` on that firewall.',
     isShared: true,
     risksSessions: true,
