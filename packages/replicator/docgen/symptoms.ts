@@ -224,7 +224,7 @@ export const symptoms: readonly Symptom[] = [
   {
     heading: 'A firewall does not work after a reboot',
     firstStep:
-      'Run `systemctl --failed` and `raftwall status` on that firewall. Before the next [reboot](reboot.md), run `raftwall drain`: it checks that the services will start.',
+      'Run `systemctl --failed` and `raftwall status` on that firewall. Before the next [reboot](planned-work.md#reboot-a-firewall), run `raftwall drain`: it checks that the services will start.',
     cases: [
       [
         'The rules are missing, or keepalived or raftwalld does not run.',

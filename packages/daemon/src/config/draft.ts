@@ -47,12 +47,12 @@ export const configFields = {
     {},
   ),
   sets: optional(
-    'The [sets](../operations/settings.md#replicate-sets) whose elements are replicated.',
+    'The [sets](../operations/sets.md) whose elements are replicated.',
     setList,
   ),
   kernel: defaulted("This node's kernel.", mapping(kernelFields), {}),
   comparison: defaulted(
-    'The [comparison of the firewalls](../operations/status.md#differences).',
+    'The [comparison of the firewalls](../operations/differences.md).',
     mapping(comparisonFields),
     {},
   ),
