@@ -141,6 +141,14 @@ describe('documents', () => {
     expect(faults.filter((fault) => fault !== null)).toEqual([]);
   });
 
+  it("an operator's page does not link to the internals", () => {
+    const isForOperators = /^(README|docs\/[\w-]+|docs\/(operations|reference)\/.*)\.md$/;
+    const linking = pages.filter(
+      (page) => isForOperators.test(page) && /\]\([^)]*\b(internals|adr)\//.test(read(page)),
+    );
+    expect(linking).toEqual([]);
+  });
+
   it('pages that messages, alerts, man pages and examples name exist, with their headings', () => {
     const pattern = '((operations|reference)/[a-z-]+|migration-[a-z-]+)\\.md(#[a-z0-9-]+)?';
     const sources = ['packages/*/src/*', 'deploy', 'docs/man', ':!*.md'];

@@ -18,7 +18,7 @@ If raftwalld has exited, see [raftwalld does not start](#raftwalld-does-not-star
   RaftwallSessionsUnsafe:
     'For two minutes, `raftwall status` has not been able to [confirm](status.md#the-verdict) that sessions would survive a failover. Fix the first problem that it lists.',
   RaftwallLeaderChanges: `The Raft leader has changed more than five times in ten minutes, apart from transfers and maintenance. Check the member link for packet loss, and whether RaftwallLoopLate or RaftwallDiskSlow fired at the same time.
-For links between sites, use \`cluster.timing: slow\` with a [longer \`advert_int\`](keepalived.md#requirements-for-your-own-file).`,
+For links between sites, use \`cluster.timing: slow\` with a [longer \`advert_int\`](../reference/manual-setup.md#requirements-for-keepalivedconf).`,
   RaftwallCommitSlow:
     'For several minutes, over 1 % of the changes have taken more than 100 ms to reach the disks of a quorum. After a crash, the standby could have outdated marks, or keep connections that have closed. The cause is the [disks](#raftwalldiskslow), the [CPU](#raftwalllooplate) or the member link.',
   RaftwallUncommittedOld:
