@@ -5,10 +5,10 @@ import { checkFollowerOptions, type VrrpFollowerOptions } from './options.ts';
 import type { VrrpLineSource } from './vrrp-fifo.ts';
 import type { VrrpLine, VrrpLineState } from './vrrp-line.ts';
 
-/** What VRRP makes of this node; `UNKNOWN` until a line or an address tells. */
+/** This node's VRRP state. It is `UNKNOWN` until a FIFO line or the VIPs show it. */
 export type VrrpState = VrrpLineState | 'UNKNOWN';
 
-/** What a follower knows at one moment. */
+/** The VRRP state at one moment. */
 export interface VrrpReading {
   readonly state: VrrpState;
   /** True from the first sign of MASTER on: the state, any instance of the group, or a virtual
@@ -38,9 +38,9 @@ export interface VrrpFollowerEvents {
 }
 
 /**
- * Follows one VRRP group or instance. Lines are hints (keepalived drops them when the FIFO is full,
- * and says nothing at a restart of the reader), so what it offers is a state: the newest line, unless
- * the addresses contradict it for longer than `settleMs`; then the addresses decide (rule A5). A line
+ * Follows one VRRP group or instance. FIFO lines are only hints: keepalived drops them when the FIFO is full,
+ * and does not repeat them when the reader restarts. So the state is that of the newest line, unless
+ * the VIPs contradict it for longer than `settleMs`. Then the VIPs decide. A line
  * alone does not end MASTER while an address is here: keepalived removes it first.
  */
 export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
@@ -53,7 +53,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
   #overruled = false;
   #reading: VrrpReading = { state: 'UNKNOWN', mastering: false };
   #settling: NodeJS.Timeout | null = null;
-  /** Runs while nothing but an instance says MASTER. */
+  /** Runs while an instance has reported MASTER, but neither the group nor a VIP confirms that. */
   #hinting: NodeJS.Timeout | null = null;
   #unsubscribe: (() => void) | null = null;
 
@@ -73,7 +73,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
     return this.#reading.mastering;
   }
 
-  /** Begins to follow; the reading that the addresses tell is there when it returns. */
+  /** Starts following. When it returns, `reading` has the state that the VIPs show. */
   start(): void {
     if (this.#unsubscribe !== null) return;
     this.#dependencies.lines.on('line', this.#onLine);
@@ -82,7 +82,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
     this.#update();
   }
 
-  /** Other addresses show from now on that this node is MASTER. */
+  /** Replaces the VIPs whose presence shows that this node is MASTER. */
   setVirtualAddresses(addresses: readonly string[]): void {
     this.#virtual = new AddressSet(addresses);
     this.#update();
@@ -114,7 +114,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
     }
   }
 
-  /** A line is news: what the addresses said against an older one is void. */
+  /** A new line counts again, even if the VIPs have overruled the previous one. */
   #takeState(state: VrrpLineState): void {
     this.#said = state;
     this.#overruled = false;
@@ -147,7 +147,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
     return present === true && this.#reading.state === 'MASTER' ? 'MASTER' : this.#said;
   }
 
-  /** @returns null if there is nothing to go by */
+  /** @returns whether this node has a VIP; null if no VIP is known, or addresses cannot be watched */
   #addressPresent(): boolean | null {
     const { addresses } = this.#dependencies;
     if (addresses === null || this.#virtual.size === 0) return null;
@@ -166,7 +166,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
     }, this.#options.settleMs);
   }
 
-  /** An instance that neither the group nor an address follows is none of the group's, or its next line was lost. */
+  /** If neither the group nor a VIP confirms an instance's MASTER in time, it is not in the group, or its next line was lost. */
   #hint(): void {
     this.#hinting ??= setTimeout(() => {
       this.#hinting = null;

@@ -24,18 +24,18 @@ export type PageReader = (page: KernelEntryCursor) => void | Promise<void>;
 
 export interface KernelHandlers {
   readonly onEvents: (events: KernelEventCursor) => void;
-  /** A helper expects something, or does so no more (`new`, `destroy`); told in its place among the events of flows. */
+  /** An expectation was created (`new`) or deleted (`destroy`). It is reported in order with the flow events. */
   readonly onExpectation: (kind: number, expectation: ExpectationFields) => void;
   /** So many messages did not parse and were skipped. */
   readonly onMalformed: (messages: number) => void;
-  /** Events were lost: the kernel's table must be read again. Once more with `times` 0 when no more are lost. */
+  /** Events were lost, so the kernel's table must be read again. It is called once more, with `times` 0, when the loss ends. */
   readonly onOverrun: (times: number) => void;
 }
 
 /** How a create or update message is made from a flow. */
 export interface InjectOptions {
   readonly timeoutSeconds: number;
-  /** Whether an update names status bits; the kernel refuses one that would take any back. */
+  /** Whether an update includes the status bits. The kernel refuses an update that would clear one. */
   readonly withStatus: boolean;
 }
 
@@ -48,14 +48,14 @@ export interface KernelBatch {
   update(flow: FlowFields, options: InjectOptions): void;
   /** Sets the time that an entry has left, and nothing else. */
   touch(flow: FlowFields, timeoutSeconds: number): void;
-  /** Excuses a TCP flow from the kernel's window check, and changes nothing else of it. */
+  /** Sets `be_liberal` on a TCP flow, which turns off the kernel's window check, and changes nothing else. */
   excuseWindows(flow: FlowFields): void;
   /** Sets the mark that the flow carries, and nothing else. */
   mark(flow: FlowFields): void;
   delete(flow: FlowFields): void;
-  /** Makes an expectation, whose life is then that of its helper's policy. */
+  /** Creates an expectation. The kernel gives it the full timeout of its helper's policy. */
   expect(expectation: ExpectationFields): void;
-  /** Sets the remaining life of an expectation that is there. */
+  /** Sets the remaining time of an existing expectation. */
   limitExpectation(expectation: ExpectationFields): void;
   unexpect(expectation: ExpectationFields): void;
 }
@@ -68,17 +68,17 @@ export type LookupBy = 'original' | 'reply';
 /** The conntrack table of this node's network namespace. */
 export interface Kernel {
   listen(handlers: KernelHandlers): Promise<void>;
-  /** Events are gathered for some milliseconds, which saves much; for some seconds from now on they are not. */
+  /** Events are normally gathered for some milliseconds, to save CPU. This turns that off for some seconds. */
   hurry(): void;
-  /** Resolves when every event that came before the call has been handed over; never, if that word is lost in an overrun. */
+  /** Resolves when every event from before the call has been delivered. It never resolves if its marker is lost in an overrun. */
   caughtUp(): Promise<void>;
-  /** A batch for one owner, who uses it again and again. */
+  /** Creates a batch, which one caller keeps and reuses. */
   newBatch(): KernelBatch;
   /** Sends the batch; resolves with one errno for each message in order, 0 for success. The array is reused. */
   execute(batch: KernelBatch): Promise<Int32Array>;
   /**
-   * Looks flows up; calls `found` for each that the kernel has, with its position among `flows`. Rejects behind the last if it
-   * is not known of each whether the kernel has it.
+   * Looks flows up, and calls `found` for each that the kernel has, with its position among `flows`. After the last flow, it rejects
+   * if any lookup had no definite result.
    */
   lookup(
     flows: readonly FlowFields[],
@@ -100,9 +100,9 @@ export interface Kernel {
   forwardedPackets(): number;
   /** Packets that it has received and not delivered to a local protocol: forwarded and dropped ones. */
   undeliveredPackets(): number;
-  /** Its own timeouts, as its settings say now. */
+  /** The kernel's timeouts, from its current sysctls. */
   timeouts(): FlowTimeouts;
-  /** Looks whether this kernel tracks and translates, by address family (rule K15); one look at a time. */
+  /** Checks for each address family whether this kernel tracks connections and has a NAT chain. Only one check runs at a time. */
   hooks(): Promise<KernelHooks>;
   close(): Promise<void>;
 }
@@ -119,7 +119,7 @@ export type OnFound = (position: number, entry: FlowFields, isAhead: boolean) =>
 /** The kernel as the parts of a node see it. They cannot write it: the data thread's planner chooses every command. */
 export interface KernelView extends KernelTable, Pick<Kernel, 'hurry' | 'caughtUp'> {
   lookup(flows: readonly FlowFields[], by: LookupBy, found: OnFound): Promise<void>;
-  /** Brings up to 250 flows before the planner. @returns a result or a negative errno for each */
+  /** Submits up to 250 flows to the data thread's planner. @returns a result or a negative errno for each */
   order(reason: number, flows: readonly FlowFields[]): Promise<Int32Array>;
 }
 
@@ -166,7 +166,7 @@ export interface FlowTimeouts {
 export interface FamilyHooks {
   /** Connection tracking is enabled. null: the family is switched off on this node. */
   readonly tracks: boolean | null;
-  /** A NAT chain exists, without which entries translate nothing. */
+  /** A NAT chain exists. Without one, the kernel does not apply the NAT of its entries. */
   readonly translates: boolean;
 }
 
@@ -203,7 +203,7 @@ export interface ConsensusMember {
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner';
   /** Known on the leader, from the member's first answer on. */
   readonly matchIndex: number | null;
-  /** On the leader: heard of within an election timeout, which a new one takes for given. Elsewhere: connected. */
+  /** On the leader: it has answered within an election timeout, which a new leader assumes at first. Elsewhere: it is connected. */
   readonly reachable: boolean;
   readonly connected: boolean;
 }
@@ -218,7 +218,7 @@ export interface ConsensusStatus {
   readonly members: readonly ConsensusMember[];
 }
 
-/** A change of who is a member. A member that is added gets the log and has no vote until it is promoted. */
+/** A membership change. An added member is a learner until it is promoted. */
 export type MemberChange =
   | { readonly kind: 'add'; readonly id: string; readonly address: string }
   | {
@@ -237,19 +237,19 @@ export interface BackupInfo {
   readonly bytes: number;
   /** SHA-256 of the state in it, in hex digits. */
   readonly digest: string;
-  /** Who were members then. */
+  /** The members at that index. */
   readonly members: readonly string[];
 }
 
 /** A backup that is being read: it stays as it is until `close`. */
 export interface Backup {
   readonly info: BackupInfo;
-  /** All of the file, once; fails where the disk has not what was written. */
+  /** The file's content, which can be read once. It fails if the data on disk is damaged. */
   readonly content: AsyncIterable<Uint8Array>;
   close(): void;
 }
 
-/** How apply decided about a command; equal on all members. */
+/** The result of applying a command. It is equal on all members. */
 export type Outcome =
   | { readonly kind: 'accepted' }
   | { readonly kind: 'duplicate' }
@@ -259,18 +259,18 @@ export type RefusedReason = 'stale-epoch' | 'gap' | 'epoch-moved' | 'malformed';
 
 /** The replicated log as the replicator sees it. */
 export interface Consensus {
-  /** Resolves when this node has applied the command; rejects when it surely or possibly was not taken. */
+  /** Resolves when this node has applied the command. It rejects if the command was not committed, or the outcome is unknown. */
   propose(command: Uint8Array): Promise<Outcome>;
-  /** Whether this member's own storage has failed: nothing is applied here any more, and only `submit` works (rule V4). */
+  /** Whether this member's storage has failed. It then applies no entries, and only `submit` works. */
   readonly isGuest: boolean;
-  /** Resolves when the leader has the command in its log, committed or not; rejects when it surely or possibly has not. */
+  /** Resolves when the leader has appended the command, committed or not. It rejects if that has failed, or the outcome is unknown. */
   submit(command: Uint8Array): Promise<void>;
   /** Sends data to one member beside the log; it may be lost. @returns false if the member cannot take it now */
   sendDirect(to: string, data: Uint8Array): boolean;
   onDirect(listener: (data: Uint8Array) => void): void;
   /** Makes its heartbeats and its election timeout so many times as long. */
   slowDown(factor: number): void;
-  /** A commit index that the leader, confirmed by a quorum, named after the call. */
+  /** Raft's ReadIndex: the leader's commit index at a time after the call, confirmed by a quorum. */
   readIndex(): Promise<number>;
   transferLeadership(target: string): Promise<void>;
   /** On the leader only; resolves when the change is committed. Rejects with one sentence on why it is not. */
@@ -301,10 +301,10 @@ export interface VrrpPriority {
   readonly weight: number;
 }
 
-/** Who carries the traffic, as a state and not as events (rule A5): VRRP's word, or without VRRP the leader's role. */
+/** Whether this node carries the traffic: by the VRRP state, or without VRRP by the Raft role. It is a state, because events can be lost. */
 export interface Activity {
   readonly state: VrrpState;
-  /** First sign of MASTER: an instance of the group, or a virtual address on this node (rule K8). */
+  /** True from the first sign of MASTER: an instance of the group is MASTER, or this node has a VIP. */
   readonly mastering: boolean;
   /** Absent or null if it is not known. */
   readonly advertIntervalMs?: number | null;
@@ -317,7 +317,7 @@ export interface Activity {
 /** 0: not eligible. 1: eligible. 2: eligible and preferred. */
 export type TrackValue = 0 | 1 | 2;
 
-/** Tells VRRP whether this node may hold the virtual address. */
+/** Reports to keepalived, through the track file, whether this node may have the VIPs. */
 export interface ReadinessSink {
   set(value: TrackValue): void;
   /** Sets the file's age, by which VRRP checks that the daemon runs. It is 0 by default. */
@@ -333,7 +333,7 @@ export interface RouteSignals {
   readonly ready: boolean;
   /** It has been ready since it started or withdrew, so its kernel is likely to have the flows. */
   readonly wasReady: boolean;
-  /** Any other firewall is better. This one alone outlasts the daemon. */
+  /** The routers should prefer any other firewall. This is the only signal that stays after the daemon exits. */
   readonly withdrawn: boolean;
 }
 
@@ -356,7 +356,7 @@ export interface RouteSink {
   readonly withdrawMs: number;
 }
 
-/** This node's own addresses (rule K1). */
+/** This firewall's own addresses. */
 export interface AddressSource {
   current(): readonly string[];
   /** The name of each address's interface. */
@@ -382,11 +382,11 @@ export interface FailoverManager {
   run(call: HookCall): Promise<void>;
 }
 
-/** How a machine is set up, as far as all members should be set up alike (rule K15). */
+/** The host facts that should be equal on all members. */
 export interface HostFacts {
   /** Its wall clock when it was read, in milliseconds. */
   readonly wallClockMs: number;
-  /** Values by name, at most a few kilobytes; what is long stands as a digest. */
+  /** Values by name, at most a few kilobytes in all. A long value is replaced by its digest. */
   readonly facts: Readonly<Record<string, string>>;
 }
 
@@ -426,7 +426,7 @@ export interface RestoreRecord {
   readonly outageSeconds: number;
 }
 
-/** How far a kernel has had the table's rows since it was last filled. */
+/** A tenure lasts from when a kernel was filled from the table until the traffic leaves it. This records which rows it has had. */
 export interface TenureRecord {
   /** The node's own activations after this log index belong to the tenure, and so do their batches. */
   readonly sinceIndex: number;
@@ -450,11 +450,11 @@ export interface SavedPage {
   readonly isCopied: boolean;
 }
 
-/** Where a MASTER keeps what the log does not have. One call that writes pages runs at a time, and resolves when they are durable. */
+/** Stores the flows and deletes of a MASTER that are not in the log. Page writes run one at a time, and resolve when they are durable. */
 export interface MasterStore {
   /** As the previous run has left them. */
   readonly tenures: StoredTenures | null;
-  /** They have to outlast the daemon, and not the kernel. */
+  /** The records must survive a restart of the daemon, but need not survive a reboot. */
   writeTenures(tenures: StoredTenures): void;
   /** For messages. */
   readonly pagesPath: string;
@@ -475,7 +475,7 @@ export interface LocalDisk {
   readonly log: LogReader;
   /** For the changes that are made without a quorum. */
   readonly master: MasterStore;
-  /** false if the wall clock may have stood still or gone back since the stamp's last time. */
+  /** false if the wall clock may have stopped or gone back since the stamp's last time. */
   readonly isClockReliable: boolean;
   /** Updates `isClockReliable`, because NTP may have set the clock since. */
   checkClock(): Promise<void>;

@@ -4,17 +4,17 @@ import type { ConsensusStatus } from '../ports.ts';
 
 /** How much of the log a member has. */
 export interface LogProgress {
-  /** Known to be durable there up to here. */
+  /** The last index that is known to be durable on that member. */
   readonly matchIndex: number;
-  /** Entries that were committed and that it lacked. */
+  /** The number of committed entries that it lacked. */
   readonly behind: number;
 }
 
 const intervalMs = 500;
 
 /**
- * How far the members without a vote have come. Only a leader knows; it commits what it knows while that changes, so that whoever waits
- * on another member, or on one that led before, hears it too.
+ * The progress of the learners. Only the leader knows it, so the leader commits it while it changes. A client that waits
+ * on a follower, or on a former leader, then sees it too.
  */
 export class JoinProgress {
   readonly #dependencies: NodeContext;
@@ -32,7 +32,7 @@ export class JoinProgress {
     for (const id of this.#said.keys()) if (!ids.has(id)) this.#said.delete(id);
     const isDue = clock.nowMs() - this.#lastMs >= intervalMs;
     if (role !== 'leader' || !quorum || !isDue) return;
-    // Of whom it has not heard yet, a new leader has nothing to say.
+    // A new leader does not know a learner's progress before its first answer.
     const known = learners.flatMap(({ id, matchIndex }) =>
       matchIndex === null ? [] : [{ id, matchIndex }],
     );
@@ -48,12 +48,12 @@ export class JoinProgress {
     this.#said.set(node, { matchIndex, behind: behindOf(matchIndex, commitIndex) });
   }
 
-  /** What a leader said last of a member without a vote; null if nothing. */
+  /** A learner's last committed progress; null if there is none. */
   of(id: string): LogProgress | null {
     return this.#said.get(id) ?? null;
   }
 
-  /** What is said is an entry of the log too: it must not be news by itself, neither of who follows nor of who is down. */
+  /** A progress report is a log entry too. It must not cause the next report, whether the learner has caught up or is down. */
   #isNews(id: string, matchIndex: number, commitIndex: number): boolean {
     const said = this.of(id);
     if (said === null) return true;

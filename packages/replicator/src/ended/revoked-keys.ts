@@ -25,7 +25,7 @@ interface Delete {
   readonly isLoaded: boolean;
 }
 
-/** Beyond it the oldest are left to the tenure, which keeps their rows out of the kernel. */
+/** Beyond this number, the oldest keys are dropped. `Tenure` still keeps their rows from being written to this kernel again. */
 const keysMax = 131_072;
 
 /**
@@ -71,7 +71,7 @@ export class RevokedKeys {
     if (table.localIndex(slot) <= known.index) return true;
     const generation = table.generation(slot);
     if (generation === 0) return false;
-    // Another node has logged its copy. A later connection of this kernel would have ended the key.
+    // The row is another node's copy of the deleted connection. For a later connection in this kernel, the key would have been forgotten.
     return generation === known.generation || (!known.isLoaded && this.#isOwn(generation));
   }
 

@@ -3,19 +3,19 @@ import type { Clock, Logger } from '../ports.ts';
 
 /** Where the table's durable form is written; `Checkpoint` of `@raftwall/flow-table`. */
 interface CheckpointStore {
-  /** @param mayPause Whether the round may take its time now. */
+  /** @param mayPause Returns whether the write may pause now. */
   write(position: CheckpointPosition, mayPause: () => boolean): Promise<unknown>;
-  /** Forgets what is on disk: the table is about to be another one. */
+  /** Discards the checkpoint on disk, before the table is replaced. */
   restart(): Promise<void>;
 }
 
-/** How much may lie behind the checkpoint that is on disk. */
+/** How far the checkpoint on disk may lag behind the log. A round is one write of the checkpoint. */
 export interface CheckpointerOptions {
-  /** Pause between two looks at whether a round is due, in milliseconds. */
+  /** The interval at which to check whether a round is due, in milliseconds. */
   readonly lookIntervalMs: number;
-  /** A round is due when the log has grown by so much: it bounds what a restart replays and what of the log is kept. */
+  /** A round is due when the log has grown by this much. That bounds the replay at a restart, and the size of the log. */
   readonly logBytesMax: number;
-  /** And after so long at the latest. What changes often meanwhile is written once, what comes and goes not at all. */
+  /** The longest time between rounds. A flow that changes often in that time is written once, and a short-lived one not at all. */
   readonly intervalMsMax: number;
 }
 
@@ -36,17 +36,17 @@ export interface CheckpointerDependencies {
   readonly onFailure: (error: Error) => void;
 }
 
-/** What is written, and the log that is cut behind it. */
+/** Provides the state to write, and compacts the log afterwards. */
 export interface CheckpointSource {
-  /** What is applied now; applied entries are durable in the own log (rule T4). */
+  /** The position of the last applied entry. Applied entries are durable in this node's log. */
   readonly position: () => CheckpointPosition;
-  /** Bytes of all entries that were ever applied here, only to be compared with another moment's. */
+  /** A running total of the bytes of applied entries. Only differences between two readings have a meaning. */
   readonly appliedBytes: () => number;
   /** The log up to `index` is not needed for a restart any more. */
   readonly compact: (index: number) => Promise<unknown>;
 }
 
-/** Writes the table to disk in rounds and lets the log be cut behind each. The first failure is the last round. */
+/** Writes the table to disk in rounds, and compacts the log after each. After a failure, it writes no further round. */
 export class Checkpointer {
   readonly #options: CheckpointerOptions;
   readonly #dependencies: CheckpointerDependencies;
@@ -59,7 +59,7 @@ export class Checkpointer {
   #round: Promise<void> = Promise.resolve();
   #stopped = false;
   #failed = false;
-  /** Another table waits for the end of the present round. */
+  /** `replace` is waiting for the current round to end. */
   #isReplacementDue = false;
 
   /** @param writtenIndex Log index of the checkpoint that is on disk, 0 for none. */
@@ -92,9 +92,9 @@ export class Checkpointer {
   }
 
   /**
-   * Has the table filled anew (rule T5): no round is written while `fill` runs, and the next one writes all of it.
+   * Lets `fill` replace the table from a snapshot. No round is written meanwhile, and the next one writes the whole table.
    *
-   * @throws {Error} What kept the disk from forgetting or `fill` from filling; nothing is written any more then.
+   * @throws {Error} If the old checkpoint cannot be discarded, or `fill` fails. No further round is written then.
    */
   async replace(fill: () => Promise<void>): Promise<void> {
     this.#isReplacementDue = true;
@@ -106,7 +106,7 @@ export class Checkpointer {
     await replaced;
   }
 
-  /** What is applied belongs to no index any more: nothing is written from now on. */
+  /** Stops all further rounds, because the table no longer corresponds to any log index. */
   abandon(): void {
     this.#failed = true;
   }
@@ -114,7 +114,7 @@ export class Checkpointer {
   async #replace(fill: () => Promise<void>): Promise<void> {
     this.#cancel?.();
     this.#isReplacementDue = false;
-    // Half a table must never be taken for a whole one.
+    // If `fill` fails, the partly filled table must not be written as a checkpoint.
     this.#failed = true;
     await this.#dependencies.store.restart();
     this.#writtenIndex = 0;
@@ -140,12 +140,12 @@ export class Checkpointer {
     );
   }
 
-  /** By all that it may, since the last round began. */
+  /** Whether the log has grown by `logBytesMax` since the last round began. */
   get #hasLogGrown(): boolean {
     return this.#source!.appliedBytes() - this.#writtenBytes >= this.#options.logBytesMax;
   }
 
-  /** Nobody waits for the present round, nor does the log, which is cut behind it. */
+  /** A round may pause unless a stop, a replacement or the compaction of the log is waiting for it. */
   get #mayPause(): boolean {
     return !this.#stopped && !this.#isReplacementDue && !this.#hasLogGrown;
   }

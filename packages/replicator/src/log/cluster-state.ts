@@ -21,27 +21,27 @@ import { noSteering, readSteeringMap, type SteeringMap, steeringFieldsOf } from 
 import { type TokenRecord, TokenTable } from './token-table.ts';
 
 const stateVersion = 1;
-/** With expectations; a state without any stays readable by releases that know none. */
+/** The format version of a state that has expectations. One without any keeps the older version, which older releases can read. */
 const stateVersionExpectations = 2;
 
-/** Who may write the flows of a traffic group, as committed (rules A1 to A4). */
+/** The committed record of which node may write the flows of a traffic group. */
 export interface GroupState {
   readonly name: string;
   /** Number of the newest accepted activation, 0 before any. */
   readonly epoch: number;
   readonly node: string | null;
   readonly attempt: string;
-  /** The kernel that became the truth with this epoch. */
+  /** The kernel that became authoritative with this epoch. */
   readonly kernelIncarnation: string;
-  /** The epoch has ended without a successor: its batches are refused, and anybody may activate. */
+  /** The epoch has ended without a successor. Its batches are refused, and any node may become active. */
   readonly released: boolean;
-  /** The node has brought its kernel up to the activation: from then on the kernel was the truth (rule K8). */
+  /** The node has written all flows up to its activation into its kernel. From then on, that kernel is authoritative. */
   readonly promoted: boolean;
-  /** The only batch sequence that apply takes next. */
+  /** The sequence number that the next batch must have to be accepted. */
   readonly nextSequence: number;
 }
 
-/** What a member has committed about itself. */
+/** The facts that a member has announced about itself in the log. */
 export interface MemberState {
   readonly id: string;
   readonly addresses: readonly string[];
@@ -49,19 +49,19 @@ export interface MemberState {
   readonly floating: readonly string[];
   /** The interface of each address; empty if a release before 0.4.0 announced or stored them. */
   readonly interfaces: readonly string[];
-  /** Empty for a witness, which has none (rule V10). */
+  /** Identifies the member's running kernel. Empty for a witness, which writes to no kernel. */
   readonly kernelIncarnation: string;
   /** That kernel was in sync with the table at least once. */
   readonly synced: boolean;
-  /** It said last that it may take the virtual address over. */
+  /** By its latest announcement, the member is ready to take over the VIPs. */
   readonly ready: boolean;
-  /** Log index at which it last named its kernel; 0: not known. */
+  /** The log index at which the member last announced its kernel; 0 if unknown. */
   readonly announcedIndex: number;
-  /** What it said that it understands in the log, 0 if nothing. */
+  /** The highest feature level of the log that the member supports; 0 if it has announced none. */
   readonly featureLevel: number;
 }
 
-/** Rule V10: it has told of itself, and has no kernel. */
+/** A witness is a member that has announced itself without a kernel. */
 export function isWitness(member: MemberState | undefined): boolean {
   return member !== undefined && member.announcedIndex > 0 && member.kernelIncarnation === '';
 }
@@ -79,10 +79,10 @@ export function refused(reason: RefusedReason): Outcome {
   return refusals[reason];
 }
 
-/** Below it, removed members are kept, as the programs did that wrote such logs. */
+/** Below this feature level, removed members stay in the state, because the releases that wrote such logs kept them. */
 const forgettingLevel = 1;
 
-/** Flows that a cluster carries until its limit is set otherwise. */
+/** The limit of replicated flows, until an operator sets another. */
 const flowsMaxDefault = 1_048_576;
 
 const noGroup = {
@@ -100,7 +100,7 @@ const noGroup = {
  * knowledge, so that every member decides alike.
  */
 export class ClusterState {
-  /** What the helpers of the replicated flows expect. */
+  /** The expectations of the replicated flows' conntrack helpers. */
   readonly expectations = new ExpectationTable();
   readonly activations = new ActivationLog();
   readonly tokens = new TokenTable();
@@ -115,17 +115,17 @@ export class ClusterState {
   #steering = noSteering;
   #config: ClusterConfig | null = null;
 
-  /** How many flows capture may let into the table (rule T3). */
+  /** The limit of replicated flows. The active node enforces it before it proposes a flow. */
   get flowsMax(): number {
     return this.#flowsMax;
   }
 
-  /** What the log may hold, because every member understands it (ADR 5). */
+  /** The feature level that every member supports. The log may use only its features (ADR 5). */
   get featureLevel(): number {
     return this.#featureLevel;
   }
 
-  /** Raft's members as committed here, so that the log may be cut behind the entry that says so; null before any change. */
+  /** The last committed Raft configuration, kept here so that its log entry can be compacted. null before any change. */
   get config(): ClusterConfig | null {
     return this.#config;
   }
@@ -150,7 +150,7 @@ export class ClusterState {
     return [...this.#members.values()];
   }
 
-  /** Decides about an activation, whose entry in the log is at `index`, and notes how. */
+  /** Accepts or refuses the activation at log index `index`, and records the outcome. */
   activate(command: ActivateCommand, index: number): Outcome {
     const outcome = this.#activate(command);
     const refusedReason = outcome.kind === 'refused' ? outcome.reason : null;
@@ -160,7 +160,7 @@ export class ClusterState {
     return outcome;
   }
 
-  /** Rule A3: the first activation that names the current epoch wins. Rule A4: the same attempt again is a success. */
+  /** The first activation that names the current epoch wins. A retry of the winning attempt succeeds too. */
   #activate(command: ActivateCommand): Outcome {
     const group = this.group(command.group);
     if (group.attempt === command.attempt) return duplicate;
@@ -179,15 +179,15 @@ export class ClusterState {
     return accepted;
   }
 
-  /** Whether that member has said of that kernel that it was in sync with the table at least once. */
+  /** Whether the member has announced that this kernel was in sync with the table at least once. */
   hasSynced(id: string, kernelIncarnation: string): boolean {
     const member = this.#members.get(id);
     return member?.synced === true && member.kernelIncarnation === kernelIncarnation;
   }
 
   /**
-   * Whether a kernel that has been in sync is known to be running. Without one, the table may be outdated (rule K9).
-   * An earlier kernel of the activating node does not count, nor does a member that has not announced its kernel since the roll call.
+   * Whether a kernel that has been in sync is known to be running. Without one, the table may be outdated.
+   * An earlier kernel of the activating node does not count, nor does a member that has not answered the liveness probe.
    */
   hasSyncedKernel(activating: {
     readonly node: string;
@@ -210,7 +210,7 @@ export class ClusterState {
     return accepted;
   }
 
-  /** Rule A1: only the next sequence of the current epoch and node. Moves the sequence when it accepts. */
+  /** Accepts only the next batch of the current epoch and active node, and then advances the sequence number. */
   admitBatch(command: BatchCommand): Outcome {
     const group = this.group(command.group);
     if (!this.#isWriter(group, command)) return refused('stale-epoch');
@@ -275,7 +275,7 @@ export class ClusterState {
     return accepted;
   }
 
-  /** It never falls again. */
+  /** The feature level is never lowered. */
   raiseFeatureLevel({ level }: FeatureCommand): Outcome {
     if (level <= this.#featureLevel) return duplicate;
     this.#featureLevel = level;
@@ -288,15 +288,15 @@ export class ClusterState {
     if (this.#featureLevel >= forgettingLevel) this.#forgetFormerMembers(config);
   }
 
-  /** What a member said of itself is void when it is removed: who comes back under its id begins anew. */
+  /** Drops the announcements of removed members, so that a new member with the same id inherits none. */
   #forgetFormerMembers({ voters, votersOutgoing, learners }: ClusterConfig): void {
     const present = new Set([...voters, ...votersOutgoing, ...learners]);
     for (const id of this.#members.keys()) if (!present.has(id)) this.#members.delete(id);
   }
 
   /**
-   * Rule L4: the cluster was recovered from one member, and its log may lack what was acknowledged before. Every epoch ends:
-   * what a node proposes under one of before is refused, and whoever carries traffic activates anew.
+   * The cluster was recovered from one member, whose log may lack acknowledged entries. So every epoch ends:
+   * proposals of an earlier epoch are refused, and the node that carries the traffic must become active again.
    */
   #recover(generation: number): void {
     if (generation <= this.#generation) return;
@@ -323,7 +323,7 @@ export class ClusterState {
     this.#members.set(node, { ...known, id: node, kernelIncarnation, synced: true });
   }
 
-  /** Becomes what a snapshot holds; `other` is not used afterwards. */
+  /** Replaces this state with that of a snapshot. `other` must not be used afterwards. */
   replaceWith(other: ClusterState): void {
     this.#groups.clear();
     this.#members.clear();
@@ -342,7 +342,7 @@ export class ClusterState {
     this.tokens.replaceWith(other.tokens.all());
   }
 
-  /** Bytes for the checkpoint's `meta` (rule T1). */
+  /** Encodes the state for the checkpoint's `meta`. */
   encode(): Uint8Array {
     const groups = this.groups().map((g) => [
       g.name,

@@ -20,7 +20,7 @@ export type * from './verification-command.ts';
 const commandVersion = 1;
 const newestKind = Math.max(...Object.values(CommandKind));
 
-/** Flow operations of the active node, in order (rule A1). `operations` is a packed blob of `@raftwall/flow-table`. */
+/** Flow operations of the active node, in the order of their capture. `operations` is a packed blob of `@raftwall/flow-table`. */
 export interface BatchCommand {
   readonly kind: typeof CommandKind.batch;
   readonly group: string;
@@ -29,15 +29,18 @@ export interface BatchCommand {
   /** Counts from 1 in each epoch. */
   readonly sequence: number;
   readonly operations: Uint8Array;
-  /** One little-endian double for each create. Releases before 0.3.0 did not store it. */
+  /** The generation of each created flow, as a little-endian double. Releases before 0.3.0 did not store it. */
   readonly generations?: Uint8Array;
-  /** Those of its deletes that a program has made, as operations. It needs `generations`. Releases before 0.4.0 did not store it. */
+  /**
+   * The deletes that a program such as `conntrack` made, as operations. Present only with `generations`.
+   * Releases before 0.4.0 did not store it.
+   */
   readonly revoked?: Uint8Array;
   /** The connections that have closed before their commit, as creates. They get no rows. Their generations follow those of `operations`. It needs `revoked`. */
   readonly closed?: Uint8Array;
 }
 
-/** A node that VRRP made MASTER asks to become the active node: compare-and-set on the epoch (rules A3, A4). */
+/** A VRRP MASTER asks to become the active node. This is a compare-and-set on the epoch. */
 export interface ActivateCommand {
   readonly kind: typeof CommandKind.activate;
   readonly group: string;
@@ -45,13 +48,13 @@ export interface ActivateCommand {
   /** Random, the same in every retry of one attempt. */
   readonly attempt: string;
   readonly expectedEpoch: number;
-  /** Only members that have named their kernels behind this log index vouch for the table (rule K9); 0: all. */
+  /** Only members that have announced their kernel after this log index count as proof that the table is current. With 0, all count. */
   readonly rollCallIndex: number;
-  /** Boot id and namespace cookie of the kernel that becomes the truth. */
+  /** Boot id and namespace cookie of the kernel that becomes authoritative. */
   readonly kernelIncarnation: string;
 }
 
-/** The epoch has no writer any more: its node left MASTER, or the leader lost contact with it (rule A3). */
+/** Ends an epoch, because its node has left MASTER, or the leader has lost contact with it. */
 export interface ReleaseCommand {
   readonly kind: typeof CommandKind.release;
   readonly group: string;
@@ -60,15 +63,15 @@ export interface ReleaseCommand {
   readonly reason: 'left' | 'lost';
 }
 
-/** A member's own addresses (rule K1), its kernel's incarnation (rule K9), and whether it is ready. */
+/** A member announces its own addresses, the identity of its running kernel, and whether it is ready. */
 export interface MemberCommand {
   readonly kind: typeof CommandKind.member;
   readonly node: string;
   readonly addresses: readonly string[];
   readonly kernelIncarnation: string;
-  /** It may take the virtual address over, as far as it knows. */
+  /** By its own judgement, the member is ready to take over the VIPs. */
   readonly ready: boolean;
-  /** What it understands in the log (`ownFeatureLevel`); 0 for programs that do not say. */
+  /** The highest feature level that the member supports (`ownFeatureLevel`); 0 for releases that announce none. */
   readonly featureLevel: number;
   /** Those of `addresses` that it has had only as MASTER. */
   readonly floating?: readonly string[];
@@ -76,7 +79,7 @@ export interface MemberCommand {
   readonly interfaces?: readonly string[];
 }
 
-/** The kernel of that incarnation is in sync with the table (rule K9). */
+/** A member announces that this kernel is in sync with the table. */
 export interface SyncedCommand {
   readonly kind: typeof CommandKind.synced;
   readonly node: string;
@@ -86,7 +89,7 @@ export interface SyncedCommand {
 /** Whether the log has the flows of the active node's kernel. The numbers are durable. */
 export const CaptureState = { unknown: 0, complete: 1, gap: 2 } as const;
 
-/** Heartbeat of an active node (rule K9). Programs below feature level 2 neither write nor read the optional fields. */
+/** Heartbeat of an active node. Releases below feature level 2 neither write nor read the optional fields. */
 export interface AliveCommand {
   readonly kind: typeof CommandKind.alive;
   readonly group: string;
@@ -100,13 +103,16 @@ export interface AliveCommand {
   readonly asOfIndex?: number;
 }
 
-/** The number of flows that capture may let into the table; agreed on in the log so that apply need not refuse (rule T3). */
+/** Sets the limit of replicated flows. The active node enforces it before it proposes, so a committed flow is never refused. */
 export interface LimitCommand {
   readonly kind: typeof CommandKind.limit;
   readonly flowsMax: number;
 }
 
-/** What the table of a member was at an earlier entry of this kind; the next one says what it is at this one (rule T6). */
+/**
+ * Has a member's table digest as of the previous digest entry, for the others to compare.
+ * The next such entry has the digest as of this one.
+ */
 export interface DigestCommand {
   readonly kind: typeof CommandKind.digest;
   readonly node: string;
@@ -116,10 +122,10 @@ export interface DigestCommand {
   readonly records: string;
 }
 
-/** Every member is to name its kernel anew (rule K9). */
+/** A liveness probe: every member must announce its kernel again. */
 export interface RollCallCommand {
   readonly kind: typeof CommandKind.rollCall;
-  /** Who asks. */
+  /** The node that sends the probe. */
   readonly node: string;
 }
 

@@ -49,7 +49,7 @@ import {
 } from './command.ts';
 import type { SetBatch } from './sets/set-table.ts';
 
-/** Told of what the log decides, in log order, on every member. */
+/** Receives the effects of applied entries, in log order, on every member. */
 export interface AppliedListener {
   onActivation(command: ActivateCommand, outcome: Outcome, index: number, before: GroupState): void;
   onRelease(command: ReleaseCommand, outcome: Outcome): void;
@@ -68,7 +68,7 @@ export interface AppliedListener {
   onSteering(): void;
   onSets(batch: SetBatch, index: number, members: readonly string[]): void;
   onQuestion(command: QuestionCommand | AnswerCommand, index: number): void;
-  /** A row was created, replaced (another life of the tuple) or changed, by a batch of that node. */
+  /** A batch of that node has created or changed a row, or replaced it by a new connection with the same tuple. */
   onFlowChanged(
     slot: number,
     change: Exclude<FlowChange, 'deleted' | 'touched'>,
@@ -84,13 +84,13 @@ export interface AppliedListener {
   onExpectation(expectation: ExpectationFields, change: 'expected' | 'gone', source: string): void;
   /** Everything up to `index` is applied. */
   onApplied(index: number): void;
-  /** Table and state are about to be replaced by a snapshot: nothing may be done on their word until `onRestored`. */
+  /** A snapshot is about to replace the table and the state. Neither may be used until `onRestored`. */
   onRestoring(): void | Promise<void>;
-  /** They are those of `index`; what was decided up to there was not told one by one. */
+  /** The table and the state are now those of `index`. The entries up to there were not reported one by one. */
   onRestored(index: number): void;
 }
 
-/** The table's durable form, which is written anew when the table is replaced; the `Checkpointer`. */
+/** The table's checkpoint on disk, which is rewritten when the table is replaced. `Checkpointer` implements it. */
 interface ReplaceableCheckpoint {
   replace(fill: () => Promise<void>): Promise<void>;
   /** Nothing is written any more. */
@@ -107,7 +107,7 @@ export interface StateMachineDependencies {
 
 const emptyPageRows = 10_000;
 
-/** What the log is for: the flow table and who may write it. Every member that applies the same entries has the same. */
+/** The Raft state machine: the flow table, and which node may write it. Members that apply the same entries have the same state. */
 export class ReplicatedStateMachine implements StateMachine<Outcome> {
   readonly #dependencies: StateMachineDependencies;
   readonly #flow = new FlowRecord();
@@ -159,23 +159,23 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
   }
 
   /**
-   * State and flows for a member that the log does not reach. The state is that of the call; the flows are read while applying
-   * goes on and may be newer, which replay of the log behind makes right (rule T1).
+   * A snapshot for a member whose next entries are compacted. The state is that of the call. The flows are read while entries
+   * are still applied, so they may be newer. Replaying the log from the snapshot's index corrects that.
    */
   snapshot(): SnapshotContent {
     return packFlowTable(this.#dependencies.table, this.position());
   }
 
-  /** What is applied now, as the checkpoint keeps it (rule T1). */
+  /** The last applied entry and the cluster state, in the form that the checkpoint stores. */
   position(): CheckpointPosition {
     const { state } = this.#dependencies;
     return { index: this.#appliedIndex, term: this.#appliedTerm, meta: state.encode() };
   }
 
   /**
-   * Becomes what another member's `snapshot` gave (rule T5).
+   * Replaces the table and the state with another member's `snapshot`.
    *
-   * @throws {FlowSnapshotDamagedError | FlowSnapshotVersionError | ClusterStateFormatError} If it is none; then there is no state.
+   * @throws {FlowSnapshotDamagedError | FlowSnapshotVersionError | ClusterStateFormatError} If it is unreadable. No valid state is left then.
    */
   async restore(meta: SnapshotMeta, content: SnapshotContent): Promise<void> {
     const { table, state, checkpoint, listener } = this.#dependencies;
@@ -336,7 +336,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     }
   }
 
-  /** Most batches have none, and most of the time there are none. */
+  /** Most batches have no expectations, and the table of expectations is usually empty. */
   #applyExpectations(operations: Uint8Array): void {
     const { state, listener } = this.#dependencies;
     const hasAny = operations[0] === OPERATION_FORMAT_VERSION_EXPECTATIONS;
@@ -353,7 +353,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
     const outcome = state.activate(command, index);
     if (outcome.kind === 'accepted') counters.activationsAccepted += 1;
     if (outcome.kind === 'refused') counters.activationsRefused += 1;
-    // Rule K9: no kernel lives that ever had these flows, whichever group they are of; nobody vouches for them.
+    // No running kernel has ever been in sync, so the flows of all groups may be outdated.
     if (outcome.kind === 'accepted' && !vouched) this.#empty();
     listener.onActivation(command, outcome, index, before);
     return outcome;
@@ -361,7 +361,7 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
 
   #empty(): void {
     const { table, state } = this.#dependencies;
-    // They go from every kernel with their flows.
+    // Each kernel deletes the expectations together with their flows.
     state.expectations.clear();
     const writer = new OperationWriter();
     for (let cursor = 0; cursor >= 0; ) {

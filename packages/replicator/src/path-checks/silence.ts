@@ -1,6 +1,6 @@
 import { evidenceMs } from './findings.ts';
 
-/** The longest silences that have ended by themselves. They stand for the loss and the delay of a link. */
+/** The longest silences that have ended by themselves. They are a measure of a link's loss and delay. */
 export interface Noise {
   /** In rounds that one firewall has missed and another has not, counting the first miss. 0 on a clean link. */
   readonly rounds: number;
@@ -15,17 +15,17 @@ const clean: Noise = { rounds: 0, ms: 0 };
  * taken every few seconds, and the loss may be unequal.
  */
 const confirmationsNeeded = { clean: 7, lossy: 16, perNoiseRound: 4 } as const;
-/** A longer silence was an outage, and tells nothing about the delay. The second is for one that has counted as a failure. */
+/** A longer silence was an outage, and is no measure of the delay. `failed` applies to a silence that has counted as a failure. */
 const noiseMsMax = { usual: 5_000, failed: 2_000 } as const;
 /** Noise is remembered for one or two of these periods. */
 const noisePeriodMs = 1_800_000;
-/** So many rounds may lack an answer from the other firewalls, whose own budget may be spent. */
+/** This many rounds may lack an answer from the other firewalls, which may have reached their limit of probes. */
 const unansweredMax = 12;
 
-/** What another firewall has found in one round. */
+/** Another firewall's result of probing the same neighbor in one round. */
 export interface Testimony {
   readonly peer: string;
-  /** It shows that the fault lies with this firewall. */
+  /** The other firewall got a reply, which shows that the fault is on this firewall. */
   readonly confirms: boolean;
   readonly noise?: Noise | undefined;
 }
@@ -46,9 +46,9 @@ export class Silence {
   #confirmedAtMs = 0;
   /** The rounds since the last confirmation, and how many of them another firewall has missed too. */
   #unconfirmed = { rounds: 0, denials: 0 };
-  /** Those that have confirmed since the last round has ended. */
+  /** The firewalls that have confirmed the fault since the last round ended. */
   readonly #witnesses = new Set<string>();
-  /** Of the other firewalls, during this silence. */
+  /** The worst noise that the other firewalls have reported during this silence. */
   #theirNoise = clean;
   #noise = { period: 0, current: clean, previous: clean };
 
@@ -61,19 +61,19 @@ export class Silence {
     return this.#confirmations > 0 && this.#unconfirmed.rounds === 0;
   }
 
-  /** It is at least as long as any that has lately ended by itself. */
+  /** Whether this silence is at least as long as any recent one that ended by itself. */
   get isUnusual(): boolean {
     const { current, previous } = this.#noise;
     const usualRounds = Math.max(current.rounds, previous.rounds, this.#theirNoise.rounds - 1);
     return this.misses > 0 && !this.isForAll && this.#confirmations >= usualRounds;
   }
 
-  /** It is unusual, and no other firewall shares it so far. */
+  /** Whether this silence is unusual, and no other firewall shares it so far. */
   get isSuspect(): boolean {
     return this.isUnusual && (this.isConfirmed || this.#unconfirmed.denials === 0);
   }
 
-  /** What this firewall has lately seen. */
+  /** The worst noise that this firewall has measured in the current and the previous period. */
   noiseAt(nowMs: number): Noise {
     const period = Math.floor(nowMs / noisePeriodMs);
     if (period !== this.#noise.period) {

@@ -8,7 +8,7 @@ import { NetworkIndex } from './network-index.ts';
  * - `standby`: it had it as a standby.
  * - `role`: it arrived at a takeover, or left when the firewall became a standby.
  * - `later`: it arrived on the MASTER long after the takeover, so by hand.
- * - `unseen`: nobody saw how it came.
+ * - `unseen`: raftwalld did not observe how it arrived.
  * - `program`: a routing daemon, a lease or a tunnel provides it.
  * - `keepalived`: keepalived has added it.
  */
@@ -20,7 +20,7 @@ export interface Part {
   readonly origin: Origin;
 }
 
-/** What a firewall knows of a part. `proven`: it lacked the part before its last takeover, and traffic then flowed there. */
+/** This firewall's record of a part. `proven`: it lacked the part before its last takeover, and traffic then flowed there. */
 export type OwnOrigin = Origin | 'proven' | undefined;
 
 /** One traffic group's record on a firewall's disk. */
@@ -49,13 +49,13 @@ export interface Gap {
   readonly isPresent?: boolean;
 }
 
-/** What arrives so soon after a takeover has come with the role. */
+/** A part that arrives within this time after a takeover has the origin `role`. */
 const arrivalMs = 60_000;
 /** How long a move waits for a path that comes with the role: the first time, and at least. */
 const patienceMs = { first: 30_000, min: 5_000 } as const;
-/** What leaves so soon after the state BACKUP has begun, a script has removed. */
+/** A part that disappears within this time after the state BACKUP has begun counts as removed by a notify script. */
 const removalMs = 1_000;
-/** A former MASTER may keep a part so long. A routing daemon waits for its hold time. */
+/** How long a former MASTER may keep a part before it counts as `standby`. A routing daemon waits for its hold time. */
 const lingerMs = { usual: 60_000, daemon: 300_000 } as const;
 const readPeriodMs = 60_000;
 const namesMax = 8_192;
@@ -126,16 +126,16 @@ export class Takeovers {
   #isChanged = false;
   #role: Role | null = null;
   #sinceMs = 0;
-  /** The last one as a standby. */
+  /** The last inventory that was taken as a standby. */
   #inventory: Inventory | null = null;
-  /** It shows the start of the present role. */
+  /** Whether `#inventory` is valid for the start of the current role, so that a part that has left since can be detected. */
   #isInventoryFresh = false;
   #hasVrrpRun = false;
   /** By name: since when it has had that part as a standby. */
   readonly #heldSinceMs = new Map<string, number>();
   /** The origin of a part that appears on the MASTER now. */
   #newcomer: Origin = 'unseen';
-  /** Those from before the takeover that traffic has not proven yet. */
+  /** The gaps from before the takeover that traffic has not proven yet. */
   #gaps: readonly Gap[] = [];
   #arrivedAfterMs: number | undefined;
   #reads = 0;
@@ -149,7 +149,7 @@ export class Takeovers {
     this.#ledIn = store.record?.ledIn ?? (store.record === null && hasRunBefore ? kernel : null);
   }
 
-  /** @param gaps those that this firewall has as a standby now */
+  /** @param gaps returns the paths that this firewall lacks or cannot test as a standby now */
   setRole(role: Role, gaps: () => readonly Gap[], nowMs: number): void {
     if (role === this.#role) return;
     // A script may be faster than the first read. At keepalived's start, the inventory from before will do.
@@ -170,13 +170,13 @@ export class Takeovers {
     this.#read(nowMs).catch(this.#dependencies.onError);
   }
 
-  /** Of a part that this firewall lacks. */
+  /** The recorded origin of a part that this firewall lacks. */
   ownOrigin(name: string): OwnOrigin {
     const origin = this.#origins.get(name);
     return origin !== 'standby' && this.#proven.has(name) ? 'proven' : origin;
   }
 
-  /** Of a part that the MASTER has. */
+  /** The origin of a part that this firewall has as MASTER. The first call for a new part records it. */
   originOf(name: string): Origin {
     if (!this.#origins.has(name) && this.#role === 'master') this.#mark(name, this.#newcomer);
     return this.#origins.get(name) ?? 'unseen';
@@ -188,7 +188,7 @@ export class Takeovers {
     return origin === 'role' || origin === 'unseen';
   }
 
-  /** This firewall has these parts. An inventory may be cut short, and has no replies. */
+  /** Records parts that are in use. The inventory alone is not enough: it may be incomplete, and lacks the `replies` parts. */
   notePresent(names: Iterable<string>, nowMs: number): void {
     for (const name of names) {
       if (this.#role === 'master') this.originOf(name);
@@ -210,7 +210,7 @@ export class Takeovers {
     return this.#role === 'master' && isEarly && this.#gaps.some(isMissing);
   }
 
-  /** These hosts have answered. */
+  /** Marks the gaps as proven on whose interface and network one of these hosts has answered traffic. */
   onAnswers(hosts: readonly Neighbor[], nowMs: number): void {
     if (this.#role !== 'master' || hosts.length === 0) return;
     const isProven = ({ link, network }: Gap): boolean => {
@@ -277,7 +277,7 @@ export class Takeovers {
 
   #noteInventory(inventory: Inventory, nowMs: number): void {
     const before = this.#inventory;
-    // The first one after a tenure has what arrived in it.
+    // The first inventory after a time as MASTER includes the parts that arrived during that time.
     for (const name of before === null ? inventory.names : [])
       if (!this.#origins.has(name)) this.#mark(name, this.#newcomer);
     const isAfterScripts = this.#role === 'backup' && this.#isInventoryFresh;
