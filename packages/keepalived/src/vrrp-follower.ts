@@ -73,7 +73,7 @@ export class VrrpFollower extends EventEmitter<VrrpFollowerEvents> {
     return this.#reading.mastering;
   }
 
-  /** Starts following. When it returns, `reading` has the state that the VIPs show. */
+  /** Starts following. When it returns, the state is already that which the VIPs show. */
   start(): void {
     if (this.#unsubscribe !== null) return;
     this.#dependencies.lines.on('line', this.#onLine);

@@ -20,11 +20,11 @@ export interface RestoredState {
   /** The entry before the first one that is kept; `{ index: 0, term: 0 }` for a log that was never cut. */
   readonly compacted: LogId;
   readonly lastIndex: Index;
-  /** A torn last group was cut on open: this member's vote is restricted until a leader has brought it level (rule L3). */
+  /** An incomplete last write was cut off at `open`. This member's vote is restricted until it has caught up with a leader. */
   readonly tornLog: boolean;
   /** Identity of this data directory, 32 hex digits, drawn when it was made. */
   readonly incarnation: string;
-  /** What `noteBootstrap` was given last; null when it never was. */
+  /** The argument of the last `noteBootstrap`; null if it was never called. */
   readonly bootstrap: BootstrapMembers | null;
 }
 
@@ -36,15 +36,15 @@ export interface AppendBatch {
   /** Present when term or vote changed; synced before anything else of the batch is answered. */
   readonly hardState: HardState | null;
   /**
-   * The whole log goes, and a new one begins behind this entry, which becomes the compacted one: a snapshot that holds it is
-   * durable. In one step: after a crash there is the old log or the new one, never a gap (rule T5). Null when it goes on.
+   * Discards the whole log, and begins a new one after this entry, which becomes the compacted one. A snapshot that has it is
+   * durable. This is atomic: a crash leaves the old log or the new one, never a gap. Null if the log continues.
    */
   readonly reset: LogId | null;
   /** Drop this index and everything after it first; null when nothing is overwritten. */
   readonly truncateFrom: Index | null;
   /** Contiguous, the first one directly after what remains. */
   readonly entries: readonly Entry[];
-  /** The log is level with a leader again: the torn mark of rule L3 is lifted. */
+  /** The log has caught up with a leader, so the store clears `tornLog`. */
   readonly clearTorn: boolean;
 }
 
@@ -118,7 +118,7 @@ export interface SnapshotWriter {
  */
 export interface SnapshotStore {
   /**
-   * Removes what no attempt can go on with, and returns the current snapshot, its digest checked; null when there is none.
+   * Removes partial snapshots that cannot be resumed. Returns the current snapshot, its digest checked, or null if there is none.
    * @throws If the current one is damaged: it may be all that is left of what the log no longer holds.
    */
   open(): Promise<SnapshotMeta | null>;
@@ -194,7 +194,7 @@ export interface Transport {
    * Sends a snapshot to `message.to`, beside the other messages and never in their way: first the message, then, from the
    * offset that the receiver names, the content. `done` is called exactly once: without an error when the receiver has all
    * of it durable, or does not need it; with one when it refused, when nothing moved for too long, or on `signal`.
-   * The caller closes the reader after that. A transport without it serves only members whom the log can bring level.
+   * The caller closes the reader after that. Without this method, a member can catch up only from the log.
    */
   sendSnapshot?(
     message: SnapshotMessage,
@@ -216,9 +216,9 @@ export interface Clock {
   defer(callback: () => void): void;
 }
 
-/** What the log is for. `apply` is called in log order, each entry once per start, `normal` and `config` entries alike. */
+/** The application's state machine. `apply` is called in log order, each entry once per start, `normal` and `config` entries alike. */
 export interface StateMachine<R> {
-  /** The index that the restored state already contains; applying goes on behind it. */
+  /** The last index that the restored state already contains. Applying continues after it. */
   readonly appliedIndex: Index;
   /**
    * Configuration that the state contains, read at the start and before each compaction. Null when it keeps none: then the
@@ -230,7 +230,7 @@ export interface StateMachine<R> {
   /**
    * The whole state as it is at the call, after the last entry of the last `apply`. The content is read while applying goes
    * on, so it must not change with it: copy what changes, or write it out before returning (a generator's body runs later!).
-   * With `restore`, and with a snapshot store, a member can be brought level by a snapshot; without, only by the log.
+   * With `restore` and a snapshot store, a member can catch up from a snapshot. Otherwise it can do so only from the log.
    */
   snapshot?(): SnapshotContent;
   /**

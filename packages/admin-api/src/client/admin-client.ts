@@ -40,27 +40,27 @@ import { linesOf } from './lines.ts';
 import { SilenceLimit } from './silence-limit.ts';
 import { type ApiRequest, parseJson, readText, type Transport } from './transport.ts';
 
-/** The daemon shows every 15 s that an idle stream of events lives. */
+/** The daemon sends a keep-alive on an idle event stream every 15 s. */
 const SILENCE_MS_MAX = 45_000;
 
-/** What a node can say at once; one that stands still takes connections all the same. */
+/** The timeout of requests that a node answers at once. A node that hangs still accepts connections. */
 const ANSWER_MS_MAX = 10_000;
 
 /** Conditions of a listing; `origin` tells flows that the asked node is the source of from those of others. */
 export interface ClientFlowQuery extends FlowQuery {
   readonly origin?: 'local' | 'remote';
-  /** `linearizable` unless told otherwise, which without a quorum is refused. */
+  /** The default is `linearizable`, which is refused without a quorum. */
   readonly consistency?: 'linearizable' | 'local';
 }
 
 /** A part of a listing. */
 export interface ClientFlowPage {
   readonly flows: readonly FlowView[];
-  /** Where the next part begins; null behind the last. */
+  /** The cursor of the next page; null on the last page. */
   readonly next: string | null;
 }
 
-/** What a change of flows is restricted to: one by its `key`, or by conditions. */
+/** Selects the flows to change: one by its `key`, or several by conditions. */
 export type ChangeQuery = Omit<FlowQuery, 'limit'>;
 
 /** A snapshot that is being received. */
@@ -105,7 +105,7 @@ export class AdminClient {
     return (await this.#array(soon('/v1/members'))) as MemberStatus[];
   }
 
-  /** What helpers expect of the replicated flows. */
+  /** The expectations of the replicated flows' conntrack helpers. */
   async expectations({
     consistency = 'linearizable',
   }: Pick<ClientFlowQuery, 'consistency'> = {}): Promise<readonly ExpectationView[]> {
@@ -132,7 +132,7 @@ export class AdminClient {
     return (await this.#object(soon(path, signal))) as unknown as Timeline;
   }
 
-  /** Resolves when every member has compared, which takes a dump of each kernel; `repair` mends them first. */
+  /** Resolves when every member has compared its flows, which takes a dump of each kernel. `repair` resyncs them first. */
   async verify({ repair = false }: { readonly repair?: boolean } = {}): Promise<VerifyReport> {
     const method = repair ? 'POST' : 'GET';
     return (await this.#object({ method, path: '/v1/verify' })) as unknown as VerifyReport;
@@ -144,7 +144,7 @@ export class AdminClient {
     return (await this.#object({ path: `/v1/explain?${parameters}` })) as unknown as Explanation;
   }
 
-  /** Resolves when every member has said how it is set up, or does not answer. */
+  /** Resolves when every member has reported its host facts, or has failed to answer. */
   async survey(): Promise<SurveyReport> {
     return (await this.#object({ path: '/v1/survey' })) as unknown as SurveyReport;
   }
@@ -194,7 +194,7 @@ export class AdminClient {
     return (await this.#object(request)) as unknown as JoinToken;
   }
 
-  /** Those that can still be used. */
+  /** The join tokens that can still be used. */
   async listJoinTokens(): Promise<readonly JoinTokenView[]> {
     return (await this.#array({ method: 'GET', path: '/v1/join-tokens' })) as JoinTokenView[];
   }
@@ -203,7 +203,7 @@ export class AdminClient {
     await this.#object({ method: 'POST', path: '/v1/join-tokens/revoke', body: { id } });
   }
 
-  /** Those that the asked member accepts. */
+  /** The API tokens that this member accepts. */
   async listApiTokens(): Promise<readonly ApiTokenView[]> {
     return (await this.#array({ method: 'GET', path: '/v1/api-tokens' })) as ApiTokenView[];
   }
@@ -337,7 +337,7 @@ export class AdminClient {
     return Number((await this.#object(request))['pid']);
   }
 
-  /** The configuration in force, without what names secrets. */
+  /** The running configuration, with secrets redacted. */
   config(): Promise<Record<string, unknown>> {
     return this.#object(soon('/v1/config'));
   }

@@ -46,10 +46,7 @@ export const configFields = {
     mapping(replicationFields),
     {},
   ),
-  sets: optional(
-    'The [sets](../operations/sets.md) whose elements are replicated.',
-    setList,
-  ),
+  sets: optional('The [sets](../operations/sets.md) whose elements are replicated.', setList),
   kernel: defaulted("This node's kernel.", mapping(kernelFields), {}),
   comparison: defaulted(
     'The [comparison of the firewalls](../operations/differences.md).',

@@ -102,7 +102,8 @@ it(
               },
               annotations: {
                 summary: 'core: raftwalld does not answer on fw1',
-                runbook_url: 'file:///usr/share/doc/raftwall/operations/troubleshooting.md#raftwalldown',
+                runbook_url:
+                  'file:///usr/share/doc/raftwall/operations/troubleshooting.md#raftwalldown',
               },
             },
           ],

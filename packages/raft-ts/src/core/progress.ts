@@ -23,9 +23,9 @@ export class Progress {
   sentCommit: Index = 0;
   /** Highest read round that was confirmed. */
   readRound = 0;
-  /** Leader's tick at which this member was last heard of. */
+  /** The leader's tick at which this member last answered. */
   lastActiveTick: number;
-  /** The member has lost its state and asked for a snapshot at or above this index; 0 when it has not, null before it has said anything. */
+  /** The member has lost its state and asked for a snapshot at or above this index. 0 if it has not, and null before its first answer. */
   wantedSnapshot: Index | null = null;
   /** The caller was told that a snapshot is due, and has not reported what became of it. */
   isSnapshotRequested = false;
@@ -63,7 +63,10 @@ export class Progress {
     this.pendingSnapshot = 0;
   }
 
-  /** The member holds everything up to `index`; the own log begins behind `compacted`. True when that is news. */
+  /**
+   * Records that the member has all entries up to `index`. The leader's log begins after `compacted`.
+   * Returns true if `match` has advanced.
+   */
   acknowledge(index: Index, compacted: Index): boolean {
     const isNews = index > this.match;
     if (isNews) this.match = index;
@@ -100,11 +103,11 @@ export class Progress {
     }
   }
 
-  /** A snapshot has arrived or failed. What follows waits for the next sign of life, so that a failure is not repeated at once. */
+  /** A snapshot has arrived or failed. The next request waits for the member's next answer, so that a failure is not repeated at once. */
   snapshotEnded(isSent: boolean): void {
     this.isSnapshotRequested = false;
     this.wantedSnapshot = null;
-    // Whose log is up to date needs nothing behind the snapshot: the log there is free to go.
+    // Unless the member still waits for the entries after the snapshot, the log need not be kept for it.
     if (!isSent || this.state !== 'snapshot') this.pendingSnapshot = 0;
     if (this.state !== 'snapshot') return;
     this.becomeProbe();

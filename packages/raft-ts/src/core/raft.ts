@@ -37,7 +37,7 @@ import type { Entry, Index, NodeId, SnapshotMeta } from './types.ts';
 import { answerVoteRequest, ignoresVoteRequest, refuseVoteRequest } from './voter.ts';
 import { isWellFormed } from './well-formed.ts';
 
-/** What only the leader of the term sends. */
+/** The kinds of message that only the leader of a term sends. */
 const leadersKinds: ReadonlySet<string> = new Set([
   'append',
   'heartbeat',
@@ -60,7 +60,7 @@ interface AppendInFlight {
 export interface MemberProgress {
   readonly id: NodeId;
   readonly matchIndex: Index;
-  /** Heard of within an election timeout. */
+  /** It has answered within an election timeout. */
   readonly active: boolean;
   readonly needsSnapshot: boolean;
 }
@@ -99,12 +99,12 @@ export class RaftCore {
     state.now++;
     state.electionElapsed++;
     if (state.role === 'leader') {
-      // The time that was lost is not counted, but the others have waited through all of it.
+      // Ticks that were lost to a stall are not counted here, but the followers have waited through them. So send heartbeats now.
       if (!mayCampaign) state.heartbeatElapsed = state.options.heartbeatTicks;
       tickLeader(state);
       return false;
     }
-    // Who lost its state cannot give snapshots: it leaves the others time, but its log may be needed to go on at all.
+    // A member that has lost its state cannot send snapshots, so it lets the others campaign first. Its log may still be needed.
     const timeout = state.electionTimeout * (state.isStateLost ? lostStatePatience : 1);
     if (state.electionElapsed < timeout || !state.mayCampaign) return false;
     if (!mayCampaign && state.electionsForgone < electionsForgoneMax) {
@@ -198,14 +198,14 @@ export class RaftCore {
     onRestored(this.#state, meta.lastIndex);
   }
 
-  /** True when the log holds everything of this snapshot: its content would be no news. */
+  /** True if the log already has every entry that this snapshot covers. */
   holds(meta: SnapshotMeta): boolean {
     const state = this.#state;
     if (state.isStateLost) return false;
     return meta.lastIndex <= state.commit || state.log.matches(meta.lastIndex, meta.lastTerm);
   }
 
-  /** Leader: this snapshot is on its way to a member that one is due to; the log behind it is kept for it. */
+  /** Leader: this snapshot is being sent to a member that needs one. The log after it is kept for that member. */
   snapshotChosen(to: NodeId, meta: SnapshotMeta): void {
     const peer = this.#state.progress.get(to);
     if (peer?.isSnapshotRequested) peer.pendingSnapshot = meta.lastIndex;
@@ -216,7 +216,7 @@ export class RaftCore {
     this.#state.progress.get(to)?.snapshotEnded(isSent);
   }
 
-  /** The log behind this index is needed for members to whom a snapshot is on its way. */
+  /** The log after this index is needed for the members that are receiving a snapshot. */
   get snapshotFloor(): Index {
     return snapshotFloor(this.#state);
   }
@@ -274,7 +274,7 @@ export class RaftCore {
     return state.leader !== null && state.electionElapsed < electionTicksMin;
   }
 
-  /** What a leader's lease rests on; null for who does not lead. */
+  /** The heartbeat rounds on which the leader's lease is based; null on any other member. */
   get leaseRounds(): LeaseRounds | null {
     return leaseRounds(this.#state);
   }
@@ -306,7 +306,7 @@ export class RaftCore {
     return isAnswer && !membersOf(this.#state.config).includes(message.from);
   }
 
-  /** The sender lives in an old term: it must learn ours, or a deposed leader and a node left behind never would. */
+  /** Answers a sender that has an old term. Otherwise a deposed leader, or a member that has fallen behind, would never learn the new one. */
   #answerStale(message: RaftMessage | SnapshotMessage): void {
     const state = this.#state;
     const { kind } = message;
@@ -330,7 +330,7 @@ export class RaftCore {
     );
   }
 
-  /** Its sender leads no more, but it is durable here. A leader holds what is committed in its log. */
+  /** Takes a snapshot whose sender is no longer the leader, because it is already durable here. A leader has all committed entries anyway. */
   #takeStaleSnapshot(meta: SnapshotMeta): void {
     const state = this.#state;
     if (state.role === 'leader') return;

@@ -26,14 +26,14 @@ import {
 export interface CoreOptions {
   readonly id: NodeId;
   readonly heartbeatTicks: number;
-  /** The election timeout is drawn anew each time from min to max, both included. */
+  /** Each election timeout is a new random value from min to max, both included. */
   readonly electionTicksMin: number;
   readonly electionTicksMax: number;
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   /**
-   * Members keep what a leader's lease rests on: for `electionTicksMin` after hearing a leader, and after a start, they help
-   * nobody to replace it unless it asked for that. Equal on all members.
+   * Makes leader leases safe. For `electionTicksMin` after a leader's message, and after a start, a member grants
+   * no vote, unless the leader has asked for the election. It must be equal on all members.
    */
   readonly lease: boolean;
   /** `rollbackWaitMs` of `RaftNodeOptions`, in ticks. Absent or null if no member is ever rolled back. */
@@ -56,7 +56,7 @@ export type CommitRule = (entryTerm: Term | undefined, leaderTerm: Term) => bool
 /** Raft paper 5.4.2: only entries of the leader's own term are committed by counting. */
 export const ownTermOnly: CommitRule = (entryTerm, leaderTerm) => entryTerm === leaderTerm;
 
-/** What the core reads from and draws from; nothing else reaches it. */
+/** The core's only sources of stored entries and of randomness. */
 export interface CoreDependencies {
   readonly log: LogReader;
   /** Uniform in [0, 1). */
@@ -104,15 +104,15 @@ export class RaftState {
   leader: NodeId | null = null;
   term: Term;
   votedFor: NodeId | null;
-  /** What of term and vote is durable. */
+  /** The term and vote that are durable. */
   durable: HardState;
   commit: Index;
   applied: Index;
   /** Last entry handed out for apply. */
   applying: Index;
-  /** A snapshot that the state machine must take up when the log has been reset. */
+  /** A snapshot that the state machine must restore when the log has been reset. */
   restoreDue: SnapshotMeta | null = null;
-  /** The one that it is taking up. */
+  /** The snapshot that the state machine is restoring now. */
   restoring: SnapshotMeta | null = null;
   tornLog: boolean;
   clearTornDue = false;
@@ -132,7 +132,7 @@ export class RaftState {
 
   /** Follower: how far the log is known to equal the present leader's. */
   matched: Index = 0;
-  /** Follower: what the present leader says that all members hold. */
+  /** Follower: the highest index that all members have, as reported by the current leader. */
   allMatched: Index = 0;
   /** Follower: the leader lacks entries that are committed here. Only its snapshot can replace them. */
   isDiverged = false;
@@ -187,7 +187,7 @@ export class RaftState {
     this.configs = this.#restoreConfigs(restored);
     if (snapshot !== null) installSnapshot(this, snapshot);
     this.configs.apply(this.applied);
-    // What was promised before the start is not known any more.
+    // A promise of a lease from before the start is not stored, so assume that one was made.
     this.promisedTick = options.lease ? options.electionTicksMin : 0;
     this.resetElectionTimer();
   }
@@ -259,7 +259,7 @@ export class RaftState {
     this.resetElectionTimer();
   }
 
-  /** Ends what belongs to the role that is left. */
+  /** Clears the state of the role that this member leaves. */
   leaveRole(): void {
     for (const failed of this.reads.failAll()) this.readStates.push(failed);
     this.reads = new ReadIndexQueue();
@@ -272,7 +272,7 @@ export class RaftState {
     if (this.snapshotsDue.length > 0) this.snapshotsDue = [];
   }
 
-  /** A promise about term, vote or log: leaves when the durable state bears it out. */
+  /** Queues a message that acknowledges a term, a vote or entries. It is sent once those are durable. */
   sendDurable(message: RaftMessage, index: Index): void {
     const isDurable = !this.isHardStateDirty && index <= this.log.stableIndex;
     (isDurable ? this.send : this.sendAfterAppend).push(message);
@@ -295,7 +295,7 @@ export class RaftState {
     if (this.configs.truncate(from)) this.#onConfig('ChangeConf', this.configs.currentIndex);
   }
 
-  /** What waits to tell an earlier leader that entries from `from` on are here is not said any more: they are gone. */
+  /** Drops the queued acknowledgements of entries from `from` on, because those entries have been removed. */
   withdrawAcknowledgements(from: Index): void {
     this.sendAfterAppend = this.sendAfterAppend.filter(
       (message) => message.kind !== 'append-response' || message.index < from,

@@ -11,9 +11,9 @@ import type { RevokedContext } from './revoked-context.ts';
 /** The rows, and a log index at which each was still that of a deleted connection. */
 type Request = [index: number, rows: Uint8Array];
 
-/** A standby that is drained or barred does not become ready. */
+/** The longest wait for readiness. It is limited because a drained standby, for example, never becomes ready. */
 const readyMs = 10_000;
-/** By then the active node has logged its pending records, which show the next connections of these tuples. */
+/** Time for the active node to commit its pending flows, which may include new connections with the same tuples. */
 const recordsMs = 2_000;
 const commitMs = 3_000;
 const retryMs = 1_000;
@@ -53,7 +53,7 @@ export class RevokedHandOver {
     if (active !== null) tasks.run('revoked', () => this.#handOver(active), group);
   }
 
-  /** The keys stay if the roles change meanwhile. */
+  /** Asks the active node to delete the rows. If the roles change meanwhile, the revoked keys are kept for the next attempt. */
   async #handOver(active: string): Promise<void> {
     const { revoked, applier, state, group, clock, logger, isReady, requestResync } = this.#context;
     const [startMs, isSameMode] = [clock.nowMs(), applier.watchMode()];

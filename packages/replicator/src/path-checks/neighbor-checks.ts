@@ -12,7 +12,7 @@ const linksPerRound = 64;
 const roundsMax = 3;
 /** With more interfaces than these, a busy MASTER probes no more often than a standby. */
 const busyLinksMax = 8;
-/** On one port: the probes without a doubt in one beat, and all probes in a second that no other firewall has confirmed. */
+/** Limits for one port: routine probes in a beat, and probes in a second unless another firewall has confirmed the fault. */
 const routineLimit = 2;
 const unconfirmedLimit = 5;
 /** On a port with too many VLANs for one round, a gateway gets its turn so many times as often. */
@@ -29,7 +29,7 @@ export interface NeighborChecksDependencies {
   readonly isMoveExpected: () => boolean;
 }
 
-/** What the other firewalls have to be sent. */
+/** The messages to send: this firewall's unanswered probes (doubts), and its results for those of the others (evidence). */
 export interface ProbeNews {
   readonly doubts: readonly Doubt[];
   /** By firewall. */
@@ -43,7 +43,7 @@ export class NeighborChecks {
   probedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #dependencies: NeighborChecksDependencies;
   readonly #errands = new Errands();
-  /** It spreads the routine probes, and gives each traffic group its share. */
+  /** This budget spreads the routine probes over time, and gives each traffic group its share. */
   readonly #routine: ProbeBudget;
   #layout: Layout | null = null;
   #watches: readonly NeighborWatch[] = [];
@@ -55,7 +55,7 @@ export class NeighborChecks {
     this.#routine = new ProbeBudget(dependencies.groupCount * beatMs - missMs / 6);
   }
 
-  /** The interfaces on which answered traffic could end a doubt. */
+  /** The interfaces with an unusually long silence, on which answered traffic would show that they work. */
   get doubtedLinks(): string[] {
     const isDoubted = (it: NeighborWatch): boolean =>
       it.hasEverReplied && !it.isSpare && it.silence.isUnusual;
@@ -166,7 +166,10 @@ export class NeighborChecks {
     }
   }
 
-  /** These hosts have answered traffic, which is as good as a reply. Only a host beyond the interface's networks speaks for a gateway. */
+  /**
+   * Counts answered traffic as a reply to a probe.
+   * A gateway counts only if it answered itself, or the host is beyond the interface's networks.
+   */
   onAnswers(hosts: readonly Neighbor[], layout: Layout, nowMs: number): void {
     for (const { link, address } of hosts) {
       const isRemote = layout.linkWith(address)?.name !== link;
@@ -180,7 +183,7 @@ export class NeighborChecks {
     }
   }
 
-  /** When the budget allows its next round. */
+  /** The earliest time at which the port's budget allows the watch's next round. */
   #probeAtMs(watch: NeighborWatch, nowMs: number): number {
     const { budget, isMoveExpected } = this.#dependencies;
     const link = this.links.get(watch.link)!;
@@ -224,7 +227,7 @@ export class NeighborChecks {
   }
 }
 
-/** A doubt that another firewall has confirmed comes first, so that one is decided before the next. */
+/** A silence that another firewall has confirmed is probed first, so that one is decided before the next. */
 function urgencyOf(watch: NeighborWatch, nowMs: number): number {
   const { misses, isConfirmed, isFailed } = watch.silence;
   if (watch.isInDoubt(nowMs)) return 1e12 * (isConfirmed && !isFailed ? 1 + misses : 1);

@@ -14,7 +14,7 @@ import { beginMove, endMove, type MoveOutcome, type MovePlan, moveFailure } from
 import { busyError } from './move-guard.ts';
 import { differenceOf } from './worse-target.ts';
 
-/** What the daemon lends to the guard of moves. */
+/** The parts of the daemon that are needed to check and judge a move. */
 interface GuardSources {
   readonly bars: MoveBars;
   readonly comparison: Comparison;
@@ -27,7 +27,7 @@ export interface PlannedMovesDependencies {
   readonly sources: GuardSources | undefined;
 }
 
-/** A move that its origin is judging. */
+/** A move that is being judged by its origin, the firewall that gives the traffic away. */
 interface Begun {
   readonly origin: string;
   readonly plan: MovePlan;
@@ -37,7 +37,7 @@ interface Begun {
 export const beginMs = 70_000;
 /** The longest judgement waits for two calls of a hook, and then for the move back. */
 const endMs = 200_000;
-/** A new difference of the rules counts after 6 s. */
+/** How long to wait for the comparison, which reports a new difference of the rules after 6 s. */
 const comparisonMs = 7_000;
 /** A firewall that is in sync becomes ready within this time. */
 const readyMs = 5_000;
@@ -146,7 +146,7 @@ export class PlannedMoves {
     return differenceOf(sources.comparison.problems, origin, target);
   }
 
-  /** An operator sends the traffic to that firewall, so a move that has failed there no longer counts. */
+  /** Clears the target's failed move, because an operator sends the traffic there, and waits until the target is ready. */
   async forgive(target: string): Promise<void> {
     const { sources, status } = this.#dependencies;
     if (sources === undefined) return;
@@ -173,7 +173,7 @@ export class PlannedMoves {
     return origins;
   }
 
-  /** Those of the firewalls to which this one may drain, the ready ones first. */
+  /** The firewalls that may take this one's traffic: those without a failed move or a difference. The ready ones come first. */
   async #successors(others: readonly string[]): Promise<string[]> {
     const { node } = this.#node.options;
     const { state } = this.#node.dependencies;
@@ -202,7 +202,7 @@ export class PlannedMoves {
   }
 
   /**
-   * @returns the outcomes. Traffic that has returned in one of them did not resume on the origin either, so the target is not to blame.
+   * @returns the outcomes. If traffic has returned in one of them, it failed on the origin too, so the move does not count as failed.
    * @throws {RefusalError} If the move has failed.
    */
   async #judged(begun: readonly Begun[], move: () => Promise<void>): Promise<MoveOutcome[]> {
