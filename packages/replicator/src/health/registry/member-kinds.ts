@@ -10,7 +10,7 @@ export const memberKinds = {
     cause:
       'This node cannot reach a majority of the voting members, or they have not elected a leader yet. New flows are not committed, so a failover can lose them. The firewalls keep forwarding, except in the VRRP mode strict.',
     remedy:
-      'Start raftwalld on the other members, and check the member link. The next steps are only for members that will never return. In a pair, run `raftwall members remove ID --force` on the remaining firewall, with the id of the lost one. In a larger cluster, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the printed steps.',
+      'Start raftwalld on the other members, and check the member link. With peers.secretFile, you can replace the lost firewall of a pair: give a new machine its address and files, and run `raftwall up` there. The next steps are only for members that will never return. In a pair, run `raftwall members remove ID --force` on the remaining firewall, with the id of the lost one. In a larger cluster, run `systemctl stop raftwalld` on all survivors. Then run `raftwall recover --yes` on one of them, the MASTER if possible, and follow the printed steps.',
     alert: 'RaftwallNoQuorum',
     follows: [{ codes: ['connection'], scope: 'lost-majority' }],
     risksSessions: true,
@@ -81,8 +81,8 @@ export const memberKinds = {
     title: "A member's address has changed",
     isSelfExplanatory: true,
     cause:
-      'The cluster keeps the address with which the member was added. Editing cluster.members does not change that address.',
-    remedy: `Restore the old address of that firewall. To keep the new one, ${rejoin}. Use the new address in those steps.`,
+      'The cluster has another address for that member. An edit of cluster.members changes the address only in a cluster that has peers.secretFile.',
+    remedy: `Restore the old address of that firewall. To keep the new one, ${rejoin}. Use the new address in those steps. With peers.secretFile, instead put the new address into cluster.members on every member, and run \`raftwall up\` there.`,
     isConnection: true,
     showAfterMs: momentMs,
     risksSessions: false,
