@@ -23,6 +23,8 @@ export class TrafficEvidence {
   #forwarded = { packets: 0, dueAtMs: 0 };
   /** The interfaces on which a host has answered; null while nobody asks. */
   #answered: Set<string> | null = null;
+  /** The survivor of a pair stops its checks, so the interfaces are kept for the whole watch. */
+  readonly #watched = new Set<string>();
 
   constructor(dependencies: TrafficEvidenceDependencies) {
     this.#dependencies = dependencies;
@@ -31,11 +33,13 @@ export class TrafficEvidence {
   /** The checked interfaces, by whether a host has answered there since the first call. It costs time for each packet until `endWatch`. */
   watchAnswers(): { answered: string[]; silent: string[] } {
     this.#answered ??= new Set();
+    for (const link of this.#dependencies.neighbors.links.keys()) this.#watched.add(link);
     return { answered: [...this.#answered].sort(), silent: this.#silentLinks };
   }
 
   endWatch(): void {
     this.#answered = null;
+    this.#watched.clear();
   }
 
   followRole(hasRole: boolean, nowMs: number): void {
@@ -69,8 +73,6 @@ export class TrafficEvidence {
   }
 
   get #silentLinks(): string[] {
-    const answered = this.#answered;
-    if (answered === null) return [];
-    return [...this.#dependencies.neighbors.links.keys()].filter((it) => !answered.has(it)).sort();
+    return [...this.#watched].filter((it) => !this.#answered?.has(it)).sort();
   }
 }

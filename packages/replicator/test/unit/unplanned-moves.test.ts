@@ -30,6 +30,14 @@ it.each([
   });
 });
 
+it('answers on one interface prove nothing, also when the dead firewall has expired', async () => {
+  const result = await resultsAfter(({ active, site }) => {
+    site.networks.wan.hasTraffic = false;
+    active.losePower();
+  }, true);
+  expect(result).toMatchObject({ result: 'untested', message: expect.stringContaining('wan') });
+});
+
 it('a failover without traffic proves nothing', async () => {
   const result = await resultsAfter(({ active }) => active.losePower(), false);
   expect(result).toMatchObject({ move: 'failover', result: 'untested' });
