@@ -94,6 +94,14 @@ describe("a move's traffic", () => {
     });
   });
 
+  it.each([1, 10])(
+    'fails if %i sessions deliver new data in one direction until their first timeout',
+    async (late) => {
+      const moved = (ms: number, at: number) => (ms <= 750 && at < late ? 'tt' : 'ttr');
+      expect(await judge({ moved })).toMatchObject({ result: 'failed', mustReturn: true });
+    },
+  );
+
   it.each<[string, Story]>([
     ['busy TCP sessions', { moved: () => 'tt' }],
     ['UDP sessions', { moved: () => 'tt', isTcp: false }],

@@ -67,6 +67,7 @@ export class Judgement {
   readonly #aliveHosts: ReadonlySet<string>;
   readonly #interfaces: readonly Interface[];
   readonly #hasRecentStrays: boolean;
+  readonly #haveAllLasted: boolean;
 
   constructor(sessions: readonly WatchedSession[], inputs: JudgementInputs) {
     const { mover, settledRound, round } = inputs;
@@ -74,6 +75,7 @@ export class Judgement {
     this.#mover = mover;
     this.#round = round;
     this.#settledRound = settledRound;
+    this.#haveAllLasted = sessions.every((it) => it.hasLasted);
     const interfaces = endsByInterface(sessions);
     this.#interfaces = interfaces.map((ends) => ({
       finding: this.#findingOf(ends),
@@ -133,7 +135,7 @@ export class Judgement {
   /** A longer stay on the target would show nothing more. */
   get isComplete(): boolean {
     const { findings } = this;
-    if (findings.every((it) => it.continued === it.sessions)) return true;
+    if (this.#haveAllLasted) return true;
     if (this.isWaitingForStrays) return false;
     const hasContinued = findings.every(({ state }) => state === 'continued');
     const waitMs = hasContinued ? 2 * patience[this.#mover].pauseMs : sparseMs;

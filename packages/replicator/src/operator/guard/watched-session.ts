@@ -66,7 +66,13 @@ export class WatchedSession {
 
   /** It went on through the target. Packets that were under way during the move do not prove that. */
   get hasContinued(): boolean {
-    return this.#lastExchange(this.target) > this.#movedRound + 1;
+    return this.#lastExchange(this.target) > this.#movedRound + 1 && !this.#hasStalledEarly;
+  }
+
+  /** It went on for longer than a sender does that gets no acknowledgements. */
+  get hasLasted(): boolean {
+    const isLate = this.#lastExchange(this.target) > this.#movedRound + 1 + answerRounds;
+    return this.hasContinued && (isLate || !this.live.isTcp);
   }
 
   /** The last round in which this side still sent through the origin; 0 if it has changed to the target. */
@@ -122,6 +128,16 @@ export class WatchedSession {
   /** A service has resets all the time, so only one through the target is news. */
   get #isClosed(): boolean {
     return this.target.isClosed || (this.origin.isClosed && !this.live.isService);
+  }
+
+  /** If only one direction works, TCP still delivers new data until its first timeout. From then on it only retransmits. */
+  get #hasStalledEarly(): boolean {
+    const { progress, forwarded } = this.target;
+    const isEarly = progress.last <= this.#settledRound + pauseRounds;
+    if (!this.live.isTcp || this.live.isService || !isEarly || this.#isClosed) return false;
+    const repeatsOf = (side: Side): number =>
+      forwarded[side].rounds.filter((it) => it > progress.last + 1).length;
+    return repeatsOf(0) + repeatsOf(1) >= 2;
   }
 
   get #lastProgress(): number {
