@@ -16,8 +16,14 @@ const knock = (port: string, perTick: number) => `let n = 0; setInterval(() => {
     const socket = net.connect({ host: '${plan.hostB}', port: ${port}, timeout: 1500 });
     for (const event of ['error', 'timeout', 'connect']) socket.on(event, () => socket.destroy());
   } }, 50)`;
-const dropOnServer = ({ hosts }: Cluster, verb: string, match = '') =>
+const dropOnServer = ({ hosts }: Cluster, verb: string, match: string) =>
   hosts.b.exec('sh', ['-c', `iptables ${verb} INPUT ${match} -j DROP`]);
+
+/** A server that only stops receiving still retransmits, and looks like a target that drops the packets for it. */
+const silenceServer = ({ hosts }: Cluster, verb: string) =>
+  hosts.b.exec('iptables-restore', ['--noflush'], {
+    input: `*filter\n${verb} INPUT -j DROP\n${verb} OUTPUT -j DROP\nCOMMIT\n`,
+  });
 
 const sites = {
   'idle sessions': { sessions: { intervalMs: 3_600_000 } },
@@ -46,9 +52,9 @@ const sites = {
   '20 % loss': { begin: (cluster) => dropFrames(cluster, '"host-*"', 20) },
   'a server that dies during the move': {
     begin: (_, sessions) => sessions.visit(20),
-    atMove: (cluster) => dropOnServer(cluster, '-A'),
+    atMove: (cluster) => silenceServer(cluster, '-A'),
     afterMove: (cluster, sessions) =>
-      dropOnServer(cluster, '-D').then(() => sessions.assertSurvival()),
+      silenceServer(cluster, '-D').then(() => sessions.assertSurvival()),
   },
   'a WAN lease that takes 12 s': {
     options: {
