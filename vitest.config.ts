@@ -197,6 +197,7 @@ export default defineConfig({
       lab('restore', ['restore/**/*.test.ts']),
       lab('layouts', ['layouts/**/*.test.ts']),
       lab('shared', ['shared/**/*.test.ts']),
+      lab('rules', ['rules/**/*.test.ts']),
       lab('front-ends', ['front-ends/**/*.test.ts']),
       lab('soak', SOAK),
       lab('verdict', ['verdict/**/*.test.ts']),

@@ -32,6 +32,7 @@ import { addMemberRoutes } from './routes/members.ts';
 import { addMetricsRoutes } from './routes/metrics.ts';
 import { addReportRoutes } from './routes/reports.ts';
 import type { RouteContext } from './routes/route-context.ts';
+import { addRulesRoutes } from './routes/rules.ts';
 import { addSettingsRoutes } from './routes/settings.ts';
 import { addShutdownRoutes } from './routes/shutdown.ts';
 import { addSnapshotRoutes } from './routes/snapshot.ts';
@@ -93,6 +94,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addSurveyRoutes(app, dependencies);
   addConfigRoutes(app, dependencies);
   addSettingsRoutes(app, dependencies, access);
+  addRulesRoutes(app, dependencies, access);
   addReportRoutes(app, dependencies);
   addChangeRoutes(app, dependencies);
   addDrillRoutes(app, dependencies);

@@ -1,3 +1,4 @@
+import type { StoppedSessions } from '@raftwall/replicator';
 import type { Timeline, TimelineQuery } from './timeline-port.ts';
 
 /** One revision of the cluster settings. */
@@ -7,6 +8,7 @@ export interface SettingsView {
   readonly by: string;
   readonly summary: string;
   readonly sections: Readonly<Record<string, unknown>>;
+  readonly hasRules?: boolean;
 }
 
 /** One section as these members run it, and as they will. */
@@ -21,6 +23,8 @@ export interface SettingsResult {
   readonly revision: number;
   readonly changed: boolean;
   readonly committed: boolean;
+  /** Unconfirmed rules were undone, and no revision was made. */
+  readonly cancelled?: boolean;
   readonly sections: readonly string[];
   readonly differences: readonly SettingsDifference[];
   readonly warnings: readonly string[];
@@ -36,6 +40,36 @@ export interface SettingsPort {
   history(): readonly SettingsView[];
   apply(text: string, by: string, isDryRun: boolean): Promise<SettingsResult>;
   rollback(revision: number | undefined, by: string, isDryRun: boolean): Promise<SettingsResult>;
+}
+
+export interface RulesRequest {
+  readonly text: string;
+  readonly name?: string;
+  readonly confirmWithinSeconds?: number;
+  readonly confirm?: boolean;
+  readonly dryRun?: boolean;
+}
+
+/** The last two fields are present while the change needs a confirmation. */
+export interface RulesResult extends SettingsResult {
+  readonly secondsLeft?: number;
+  readonly traffic?: readonly (StoppedSessions & { readonly node: string })[];
+}
+
+export interface RulesView {
+  readonly revision: number;
+  /** null if that revision has no ruleset. */
+  readonly text: string | null;
+  readonly unconfirmed: { readonly by: string; readonly secondsLeft: number } | null;
+}
+
+/** The changes reject with a `RefusalError`. */
+export interface RulesPort {
+  /** @param revision default: the newest */
+  show(revision: number | undefined): Promise<RulesView>;
+  apply(request: RulesRequest, by: string): Promise<RulesResult>;
+  confirm(by: string): Promise<RulesResult>;
+  cancel(): Promise<RulesResult>;
 }
 
 /** One member's part of a bug report. */
@@ -72,6 +106,7 @@ export interface TrialMember {
 /** Without one of these, its routes refuse or are empty. */
 export interface ClusterPorts {
   readonly settings?: SettingsPort | undefined;
+  readonly rules?: RulesPort | undefined;
   readonly bugReport?: (() => Promise<readonly MemberReport[]>) | undefined;
   readonly trial?: (() => Promise<readonly TrialMember[]>) | undefined;
   readonly timeline?: ((query: Required<TimelineQuery>) => Promise<Timeline>) | undefined;

@@ -42,6 +42,8 @@ export const PROBLEM_KINDS = {
   incomplete: { status: 409, title: 'Some flows are unchanged' },
   'body-too-large': { status: 413, title: 'The body is too large' },
   'unsupported-media-type': { status: 415, title: 'Unsupported media type' },
+  'invalid-rules': { status: 422, title: 'A firewall cannot load the rules' },
+  'no-pending-rules': { status: 409, title: 'No rules wait for a confirmation' },
   'invalid-settings': { status: 422, title: 'The settings are invalid' },
   'rate-limited': { status: 429, title: 'Too many requests' },
   'internal-error': { status: 500, title: 'Internal error' },

@@ -37,6 +37,8 @@ export const ADVICE: Readonly<Record<ProblemCode, string>> = {
   'body-too-large': 'Send a smaller request.',
   'unsupported-media-type': OTHER_VERSION,
   'invalid-settings': 'Nothing was changed. raftwall config prints the running settings.',
+  'invalid-rules': 'Nothing was changed. See operations/rules.md in the manual.',
+  'no-pending-rules': 'raftwall rules prints the confirmed rules.',
   'rate-limited': 'Wait a second and try again.',
   'internal-error': SEE_LOG,
   unsupported: 'See the role and the version of each member with raftwall members.',

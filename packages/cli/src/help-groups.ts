@@ -29,6 +29,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   'Change the cluster:': {
     config: 'print the configuration, or change the cluster settings',
+    rules: 'print or change the nftables rules of all firewalls',
     members: 'list, add, promote or remove members',
     'api-token': 'manage the tokens for the dashboard and Prometheus',
     leave: 'take this machine out of its cluster',

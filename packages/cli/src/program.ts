@@ -15,6 +15,7 @@ import { UsageError } from './errors.ts';
 import { FLOW_FILTERS, type FlowFilterOptions, onlyFilters, onlyOnce } from './flow-filters.ts';
 import { addGlobalOptions } from './global-options.ts';
 import { groupedHelp } from './help-groups.ts';
+import { addRules } from './rules-program.ts';
 import { addConfig } from './settings-program.ts';
 import { addSetup, keepalivedIdOption, lazy } from './setup-program.ts';
 import type { PeriodOptions } from './times.ts';
@@ -55,6 +56,7 @@ export function createProgram(choose: Choose): Command {
     );
   addFlows(add, choose);
   addConfig(add, choose);
+  addRules(add, choose);
   add('completion <shell>', 'print a completion script for bash, zsh or fish').action(
     (shell: string, _options, command: Command) => {
       const script = completionScript(program, shell);

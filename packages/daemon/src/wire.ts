@@ -3,10 +3,13 @@ import { freeBind } from '@raftwall/netlink/internal';
 import { type LocalDisk, MoveBars, ReplicatedStateMachine } from '@raftwall/replicator';
 import { SegmentLogStore, SystemClock, type TcpTransport } from 'raft-ts';
 import type { DaemonConfig } from './config/options.ts';
+import { setName } from './config/set-options.ts';
 import { ConfigDrift } from './health/config/config-drift.ts';
 import { JoinGate } from './health/members/join-gate.ts';
 import { bootOf } from './host/boot.ts';
 import { type Host, joinHost } from './host/host.ts';
+import { ManagedRules } from './managed-rules/managed-rules.ts';
+import { rulesetOf } from './managed-rules/ruleset.ts';
 import { AddressChanges } from './membership/address-changes.ts';
 import { backupAddresses, segmentLogOptions } from './part-options.ts';
 import { ownAddresses, pkiOptions } from './pki/credentials.ts';
@@ -27,7 +30,7 @@ import { OperatorParts } from './wiring/operator.ts';
 import { openRaft, openTransport } from './wiring/raft.ts';
 import { makeCheckpointer, openStorage } from './wiring/storage.ts';
 import { TimelineParts } from './wiring/timeline.ts';
-import type { Wiring } from './wiring/wiring.ts';
+import type { Member, Wiring } from './wiring/wiring.ts';
 
 /**
  * Builds and starts everything of one node, in the order in which the parts need each other.
@@ -60,6 +63,8 @@ class WiredNode implements RunningNode {
   #host: Host | null = null;
   #leave: () => Promise<void> = () => Promise.resolve();
   #tcp: TcpTransport | null = null;
+  #member: Member | null = null;
+  #rules: ManagedRules | null = null;
   #shared: SharedState | null = null;
   #operator: OperatorParts | null = null;
   /** null without the CA's key. */
@@ -110,6 +115,8 @@ class WiredNode implements RunningNode {
     await this.#running.open();
     // VRRP must hear at once that this node starts, not only when the table is loaded (rule V3).
     const storage = await openStorage(wiring, () => this.#joinHost());
+    // The data directory is locked now, so no other raftwalld is in the middle of a change.
+    const rules = await this.#startRules();
     await updateLiveMarker(this.#config, process.env);
     const host = this.#host;
     if (host !== null) await wiring.joinGate.start(host.addresses.current(), host.vrrp.lastConf());
@@ -156,11 +163,13 @@ class WiredNode implements RunningNode {
     addresses.poll();
     host?.vrrp.follow(consensus);
     wiring.stops.push(async () => member.stop());
-    const shared = new SharedState({ member, host, running: this.#running, logger: wiring.logger });
+    const running = this.#running;
+    const shared = new SharedState({ member, host, running, rules, logger: wiring.logger });
     this.#shared = shared;
     wiring.stops.push(() => Promise.all([this.#running.stop(), shared.sets.stop()]));
     const drainStore = await DrainMarker.open(dataDir, await bootOf(host));
     await member.start(consensus, drainStore.startsDrained && host !== null);
+    this.#member = member;
     checkpointer.start({
       position: () => stateMachine.position(),
       appliedBytes: () => stateMachine.appliedBytes,
@@ -168,7 +177,7 @@ class WiredNode implements RunningNode {
     });
     wiring.stops.push(() => checkpointer.stop());
     await shared.awaitRestore();
-    await operator.serve({ tcp, shared, running: this.#running, master, drainStore, addresses });
+    await operator.serve({ tcp, shared, running, rules, master, drainStore, addresses });
     wiring.stops.push(async () => wiring.certificates.stop());
     await wiring.certificates.start();
     this.#leave = () => member.leave();
@@ -180,6 +189,7 @@ class WiredNode implements RunningNode {
     this.#operator?.healthWatch?.mute();
     if (!this.#failure.hasOccurred) this.#operator?.healthWatch?.announce('stop');
     await this.#running.stop();
+    await this.#rules?.stop();
     await this.#leave();
     await this.#shared?.sets.settle();
     await this.#stopParts();
@@ -228,6 +238,26 @@ class WiredNode implements RunningNode {
       stops,
       dataWorker: seams.dataWorker,
     });
+  }
+
+  async #startRules(): Promise<ManagedRules> {
+    const rules = new ManagedRules({
+      ...this.#wiring,
+      sets: {
+        names: () => this.#config.sets?.map(setName) ?? [],
+        stored: (name) => this.#shared?.sets.stored(name),
+        expectCarried: (name, starts) => this.#shared?.sets.expectCarried(name, starts),
+      },
+      newest: () =>
+        this.#member?.isCaughtUp
+          ? rulesetOf(this.#member.dependencies.state.settings.at(-1))
+          : null,
+      listRules: () => void this.#host?.ruleset.refresh(),
+    });
+    this.#rules = rules;
+    this.#wiring.stops.push(() => rules.stop());
+    await rules.start();
+    return rules;
   }
 
   async #startRenewal(): Promise<void> {

@@ -1,7 +1,7 @@
 // For raftwall's own packages. It may change in any release.
 
 export { writeEvent } from './conntrack/event-encoder.ts';
-export { hasIpsecPolicies, listBaseChains, listLinks } from './host/inventory.ts';
+export { hasIpsecPolicies, listBaseChains, listLinks, listTables } from './host/inventory.ts';
 export { SELECTORS_MAX } from './queue/queue-ruleset.ts';
 export { AnswerSocket } from './routing/answer-socket.ts';
 export { canLookUp, ForwardingLookup } from './routing/forwarding-lookup.ts';

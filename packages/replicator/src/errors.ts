@@ -63,6 +63,8 @@ export type RefusalCode =
   | 'not-active'
   | 'unknown-group'
   | 'invalid-settings'
+  | 'invalid-rules'
+  | 'no-pending-rules'
   | 'incomplete'
   | 'busy'
   | 'unsupported';

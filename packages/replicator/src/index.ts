@@ -39,6 +39,7 @@ export {
   type SessionCounter,
   serviceKey,
 } from './operator/guard/port.ts';
+export type { RulesWatch, StoppedSessions } from './operator/guard/rules-watch.ts';
 export { noCounts, type SessionCounts } from './operator/guard/session-history.ts';
 export { TrafficJudge } from './operator/guard/traffic-judge.ts';
 export { SharedLog } from './operator/shared-log.ts';
@@ -66,6 +67,7 @@ export { TrackAge } from './role/rank.ts';
 export { bucketOf, bucketSeed } from './steering/buckets.ts';
 export { FrameKind, frameFields, steeringEtherType } from './steering/frames.ts';
 export * from './steering/port.ts';
+export { Turns } from './tasks.ts';
 export type * from './views/admin-port.ts';
 export type * from './views/coverage.ts';
 export { compileQuery } from './views/flow-view.ts';

@@ -22,6 +22,9 @@ import type {
 import type {
   ChartSample,
   MemberReport,
+  RulesRequest,
+  RulesResult,
+  RulesView,
   SettingsResult,
   SettingsView,
   TrialMember,
@@ -368,6 +371,23 @@ export class AdminClient {
   /** Oldest first. */
   async settingsHistory(): Promise<readonly SettingsView[]> {
     return (await this.#array(soon('/v1/config/history'))) as SettingsView[];
+  }
+
+  /** @param revision default: the newest */
+  async rules(revision?: number): Promise<RulesView> {
+    const query = revision === undefined ? '' : `?revision=${revision}`;
+    return (await this.#object(soon(`/v1/rules${query}`))) as unknown as RulesView;
+  }
+
+  async applyRules(body: RulesRequest): Promise<RulesResult> {
+    const request = { method: 'POST', path: '/v1/rules/apply', body } as const;
+    return (await this.#object(request)) as unknown as RulesResult;
+  }
+
+  /** Keeps the unconfirmed rules, or returns from them. */
+  async decideRules(decision: 'confirm' | 'cancel'): Promise<RulesResult> {
+    const request = { method: 'POST', path: `/v1/rules/${decision}` } as const;
+    return (await this.#object(request)) as unknown as RulesResult;
   }
 
   async bugReport(): Promise<readonly MemberReport[]> {

@@ -26,6 +26,7 @@ export type {
 export type {
   ChartSample,
   MemberReport,
+  RulesResult,
   SettingsResult,
   SettingsView,
   TrialMember,
@@ -53,5 +54,6 @@ export { FetchTransport } from './fetch-transport.ts';
 export { groupedAdvice } from './grouped-advice.ts';
 export { groupedProblems } from './grouped-problems.ts';
 export { type ClientTarget, NodeTransport } from './node-transport.ts';
+export { confirmSeconds, rulesBytesMax } from './rules-limits.ts';
 export type { Transport } from './transport.ts';
 export * from './verdict-view.ts';

@@ -24,7 +24,8 @@ const RollbackSchema = Type.Object(
     revision: Type.Optional(
       Type.Integer({
         minimum: 0,
-        description: 'Default: the one before the newest. 0 returns to the files.',
+        description:
+          'Default: the one before the newest, or the newest while firewalls run unconfirmed rules. 0 returns to the files.',
       }),
     ),
     dryRun: Type.Optional(Type.Boolean()),
@@ -32,13 +33,16 @@ const RollbackSchema = Type.Object(
   strict,
 );
 
-const ResultSchema = Type.Object(
+export const ResultSchema = Type.Object(
   {
     revision: Type.Integer({ description: 'The newest one.' }),
     changed: Type.Boolean({
       description: 'Whether the settings differ from those that the log had.',
     }),
     committed: Type.Boolean(),
+    cancelled: Type.Optional(
+      Type.Boolean({ description: 'Unconfirmed rules were undone, and no revision was made.' }),
+    ),
     sections: Type.Array(Type.String(), {
       description: 'Those that come from the log after the change.',
     }),
@@ -70,6 +74,7 @@ const RevisionSchema = Type.Object({
   by: Type.String(),
   summary: Type.String(),
   sections: Type.Record(Type.String(), Type.Unknown()),
+  hasRules: Type.Optional(Type.Boolean({ description: '`GET /v1/rules` has its ruleset.' })),
 });
 
 const fileRoutes = [

@@ -14,6 +14,7 @@ import { pause } from './pause.ts';
 import { rate } from './rate.ts';
 import { restore } from './restore.ts';
 import { routed } from './routed.ts';
+import { rules } from './rules.ts';
 import { sets } from './sets.ts';
 import { start } from './start.ts';
 import { steering } from './steering.ts';
@@ -49,5 +50,6 @@ export const unpublished: readonly Benchmark[] = [
   steering,
   routed,
   sets,
+  rules,
   paths,
 ];

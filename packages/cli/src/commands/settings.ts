@@ -1,13 +1,20 @@
 import { isatty } from 'node:tty';
-import type { SettingsResult } from '@raftwall/admin-api/client';
+import { rulesBytesMax, type SettingsResult } from '@raftwall/admin-api/client';
 import { FILE_BYTES_MAX, readTextFile } from '@raftwall/daemon/config';
 import type { CommandContext, Run } from '../context.ts';
 import { endedProtections } from '../ended-protections.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT, type ExitCode } from '../exit-codes.ts';
-import { changeLines, historyText, outcomeLines, sectionsText } from '../output/settings-text.ts';
+import {
+  changeLines,
+  historyText,
+  outcomeLines,
+  rulesComment,
+  sectionsText,
+} from '../output/settings-text.ts';
 import { jsonText } from '../output/table.ts';
 import { confirm } from '../questions.ts';
+import { isRuleset, nameOf } from './rules.ts';
 
 export interface ChangeOptions {
   readonly dryRun?: boolean;
@@ -17,7 +24,7 @@ export interface ChangeOptions {
 /** `config apply` and `config diff`. */
 export function sendSettings(file: string, options: ChangeOptions): Run {
   return async (context) => {
-    const text = await readTextFile(file === '-' ? 0 : file, FILE_BYTES_MAX).catch(
+    const text = await readTextFile(file === '-' ? 0 : file, rulesBytesMax).catch(
       (cause: Error) => {
         throw new CommandError(
           `${file} cannot be read: ${cause.message}`,
@@ -26,6 +33,17 @@ export function sendSettings(file: string, options: ChangeOptions): Run {
         );
       },
     );
+    if (isRuleset(file, text)) {
+      if (!options.dryRun)
+        throw new CommandError(`${file} has nftables rules`, 'Load it with raftwall rules apply.');
+      const request = { text, name: nameOf(file), dryRun: true };
+      return await change(() => context.client.applyRules(request), options, context);
+    }
+    if (Buffer.byteLength(text) > FILE_BYTES_MAX)
+      throw new CommandError(
+        `${file} is larger than the limit of ${FILE_BYTES_MAX} bytes`,
+        'Give a smaller file.',
+      );
     return await change(
       (dryRun) => context.client.applySettings(text, { dryRun }),
       options,
@@ -56,9 +74,13 @@ export function history(revision: string | undefined): Run {
         `the history has no revision ${wanted}`,
         'List them with raftwall config history.',
       );
-    await terminal.out(
-      json ? jsonText(one ?? all) : one ? sectionsText(one.sections) : historyText(all),
-    );
+    if (one === undefined) {
+      await terminal.out(json ? jsonText(all) : historyText(all));
+      return EXIT.done;
+    }
+    const rules = one.hasRules ? (await client.rules(one.revision)).text : null;
+    const text = sectionsText(one.sections) + (rules === null ? '' : rulesComment(rules));
+    await terminal.out(json ? jsonText({ ...one, rules: rules ?? undefined }) : text);
     return EXIT.done;
   };
 }

@@ -8,6 +8,7 @@ import type { Plan } from '../setup/plan.ts';
 import { conclude, propose, type Setup } from '../setup/procedure.ts';
 import { editsKeepalived } from '../setup/startup.ts';
 import { type BlankPlan, checkedCourse, planBlank, prepareBlank } from '../up/blank.ts';
+import { bootRulesActions } from '../up/boot-rules.ts';
 import { movingMembers } from '../up/daemon-control.ts';
 import { daemonState } from '../up/daemon-state.ts';
 import { planDaemon } from '../up/daemon-update.ts';
@@ -51,7 +52,8 @@ async function setUpBlank(blank: BlankPlan, run: Up): Promise<void> {
   const untilJoin = setupOf(site, { ...plan, keepalivedChanges: [] }, blank.actions);
   // An earlier run has shown the rest, and the run in the background will carry it out.
   const isRepeated = blank.actions.length === 0 && site.services !== null;
-  const actions = [...blank.actions, ...(await serviceSteps(site, plan))];
+  const bootSteps = (await bootRulesActions(site)).map(({ text }) => text);
+  const actions = [...blank.actions, ...bootSteps, ...(await serviceSteps(site, plan))];
   const shown = isRepeated ? untilJoin : setupOf(site, plan, actions);
   await propose(shown, site.services, options, context);
   if (!options.dryRun) await prepareBlank(blank, report);
@@ -101,7 +103,9 @@ async function finishJoin(done: readonly string[], run: Up): Promise<void> {
   const site = await inspectSite(run.options);
   await awaitCluster(site.config, joinMs, run.report);
   const shown = await planMember(site);
-  const actions = [...done, ...(await serviceSteps(site, shown))];
+  const boot = await bootRulesActions(site);
+  const actions = [...done, ...boot.map(({ text }) => text), ...(await serviceSteps(site, shown))];
+  for (const action of boot) await action.run();
   const { plan, failure } = await applyFirewall(site, shown, run.report);
   await concludeMember(site, setupOf(site, plan, actions), failure, run);
 }
@@ -112,7 +116,8 @@ async function updateMember(found: Site, run: Up): Promise<void> {
   const { site, notes, ...daemon } = await planDaemon(found, report);
   const shown = await planMember(site);
   const steps = await serviceSteps(site, shown);
-  const actions = [...daemon.actions.map(({ text }) => text), ...steps];
+  const own = [...(await bootRulesActions(site)), ...daemon.actions];
+  const actions = [...own.map(({ text }) => text), ...steps];
   const setupWith = (plan: Plan): Setup => {
     const reload = site.services === null && plan.keepalivedChanges.length > 0;
     const next = [
@@ -123,7 +128,7 @@ async function updateMember(found: Site, run: Up): Promise<void> {
   };
   await propose(setupWith(shown), site.services, options, context);
   if (options.dryRun) return await concludeMember(site, setupWith(shown), null, run);
-  for (const action of daemon.actions) await action.run();
+  for (const action of own) await action.run();
   const isFirewallDue = steps.length + shown.keepalivedChanges.length + shown.grants.length > 0;
   const { plan, failure } = isFirewallDue
     ? await applyFirewall(site, shown, report)

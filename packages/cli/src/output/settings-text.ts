@@ -2,6 +2,7 @@ import type { SettingsResult, SettingsView } from '@raftwall/admin-api/client';
 import { structuredPatch } from 'diff';
 import { stringify } from 'yaml';
 import { endedProtections } from '../ended-protections.ts';
+import { rulesLines } from './rules-text.ts';
 import { table } from './table.ts';
 
 /** The time of a diff grows with the square of this. Beyond it, both versions are printed whole. */
@@ -13,6 +14,11 @@ export function sectionsText(sections: SettingsView['sections']): string {
     name.split('.').reduceRight((inner, key) => ({ [key]: inner }), value),
   );
   return stringify(Object.assign({}, ...parts));
+}
+
+/** As comments, so that the settings file stays valid. */
+export function rulesComment(rules: string): string {
+  return `# The rules of this revision:\n${rules.replace(/^(?=.*\n)/gm, '#   ')}`;
 }
 
 export function historyText(history: readonly SettingsView[]): string {
@@ -40,7 +46,10 @@ function differenceLines({
   before,
   after,
 }: SettingsResult['differences'][number]): string[] {
-  const textOf = (value: unknown): string => (value === null ? '' : stringify(value));
+  const textOf = (value: unknown): string => {
+    if (section === 'rules') return String(value);
+    return value === null ? '' : stringify(value);
+  };
   const [old, next] = [textOf(before), textOf(after)];
   const marked = (sign: string, text: string): string[] =>
     text
@@ -55,14 +64,9 @@ function differenceLines({
   return [`${section} on ${members.join(', ')}:`, lines.join('\n  ...\n'), ''];
 }
 
-export function outcomeLines({
-  revision,
-  changed,
-  committed,
-  sections,
-  members,
-  differences,
-}: SettingsResult): string[] {
+export function outcomeLines(result: SettingsResult): string[] {
+  const { revision, changed, committed, sections, members, differences } = result;
+  if (result.cancelled) return rulesLines(result);
   if (!changed) return [`No change: these are the settings of revision ${revision}.`];
   const done = members
     .flatMap(({ id, reachable, error }) => (reachable && error === null ? id : []))

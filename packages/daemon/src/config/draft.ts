@@ -8,6 +8,7 @@ import { kernelFields } from './kernel-options.ts';
 import { logFields, nodeFields, peersFields } from './node-options.ts';
 import { replicationFields } from './replication-options.ts';
 import { routingFields } from './routing-options.ts';
+import { rulesFields } from './rules-options.ts';
 import { setList } from './set-options.ts';
 import { steeringFields } from './steering-options.ts';
 import { vrrpFields } from './vrrp-options.ts';
@@ -47,6 +48,7 @@ export const configFields = {
     {},
   ),
   sets: optional('The [sets](../operations/sets.md) whose elements are replicated.', setList),
+  rules: optional('[One ruleset](../operations/rules.md) for all firewalls.', mapping(rulesFields)),
   kernel: defaulted("This node's kernel.", mapping(kernelFields), {}),
   comparison: defaulted(
     'The [comparison of the firewalls](../operations/differences.md).',

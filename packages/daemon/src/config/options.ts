@@ -7,6 +7,7 @@ import type { KernelOptions } from './kernel-options.ts';
 import type { LogOptions, NodeOptions, PeersOptions } from './node-options.ts';
 import type { ReplicationConfig } from './replication-options.ts';
 import type { RoutingOptions } from './routing-options.ts';
+import type { RulesOptions } from './rules-options.ts';
 import type { SetOption } from './set-options.ts';
 import type { SteeringOptions } from './steering-options.ts';
 import type { VrrpOptions } from './vrrp-options.ts';
@@ -34,6 +35,8 @@ export interface DaemonConfig {
   /** Every flow is `async` when absent. */
   readonly replication?: ReplicationConfig;
   readonly sets?: readonly SetOption[] | null;
+  /** Null or absent: the rules are the operator's alone. */
+  readonly rules?: RulesOptions | null;
   readonly kernel: KernelOptions;
   /** Absent: no difference between the members is accepted. */
   readonly comparison?: ComparisonOptions;

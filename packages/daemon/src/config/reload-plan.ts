@@ -22,6 +22,7 @@ export function planReload(running: DaemonConfig, wanted: DaemonConfig): ReloadP
     log: { ...running.log, level: wanted.log.level },
     capture: { ...capture, filter: wanted.capture.filter },
     sets: wanted.sets ?? null,
+    rules: wanted.rules ?? null,
     comparison: wanted.comparison ?? { ignore: [] },
     // Only a restart turns authentication on or off.
     api: { ...api, tokensFile: api.tokensFile && (wanted.api.tokensFile ?? api.tokensFile) },

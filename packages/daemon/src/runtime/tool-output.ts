@@ -17,6 +17,8 @@ export interface ToolOutput {
   readonly text: string;
   readonly error: string | null;
   readonly isMissing: boolean;
+  /** After an error. */
+  readonly stderr?: string;
 }
 
 /** Runs a program that lists rules or sets. */
@@ -53,6 +55,7 @@ export function runTool(
           text: '',
           error: isMissing ? `${file} is not installed` : `${file} failed: ${reason}`,
           isMissing,
+          stderr,
         });
       },
     );

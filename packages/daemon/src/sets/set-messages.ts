@@ -15,6 +15,8 @@ export type SetCounts = Omit<SetVerification, 'node' | 'error'>;
 
 export type ToSetThread =
   | { readonly kind: 'names'; readonly names: readonly string[] }
+  /** See `SetOrigin.expectCarried`. */
+  | { readonly kind: 'carried'; readonly name: string; readonly starts: readonly string[] }
   | { readonly kind: 'clock'; readonly offsetMs: number }
   | { readonly kind: 'quorum'; readonly hasQuorum: boolean }
   /** Of the cluster. It decides what a batch may have. */

@@ -1,5 +1,6 @@
 import type { KernelSet } from '@raftwall/netlink';
 import {
+  dropOutdated,
   followLoad,
   foundOn,
   type Origin,
@@ -10,6 +11,9 @@ import {
 import { LoadWatch } from './load-watch.ts';
 import type { SetPosition } from './set-positions.ts';
 
+/** nft has loaded a ruleset by then, and the set is read. */
+const carriedMsMax = 60_000;
+
 /** Knows whether the kernel's set is the one that was in sync, or comes from a reload or a boot. That decides how it is merged with the log. */
 export class SetOrigin {
   position: SetPosition;
@@ -18,6 +22,7 @@ export class SetOrigin {
   /** The `bootIndex` to send after the rows of the load. */
   loadEnd: number | undefined;
   #hasJoined = false;
+  #carried: { readonly starts: ReadonlySet<string>; readonly atMs: number } | null = null;
   readonly #node: string;
   readonly #kernel: KernelSet;
 
@@ -27,9 +32,16 @@ export class SetOrigin {
     this.position = position ?? { boot: '', instance: '', index: 0 };
   }
 
+  /** raftwalld is about to load the set again, with these run-time elements. @param starts their keys, or the starts of their ranges */
+  expectCarried(starts: readonly string[]): void {
+    this.#carried = { starts: new Set(starts), atMs: performance.now() };
+  }
+
   /** @returns the number of elements that come back after a reload because their source is unknown */
-  join(merge: SetMerge, stored: StoredSet, load: SetLoad, now: SetPosition): number {
+  join(merge: SetMerge, stored: StoredSet, found: SetLoad, now: SetPosition): number {
+    const load = this.#withCarried(found);
     const [kernel, origin, nowMs] = [this.#kernel, this.#originOf(load, now), performance.now()];
+    if (origin.kind === 'reloaded') dropOutdated(merge, stored, load);
     merge.join(stored, origin, nowMs, (keys) => kernel.confirmAbsent(keys));
     // A bitmap ipset does not show whether it is still the same. A node that restarts must not take its copies for a load.
     const isLoaded =
@@ -47,6 +59,15 @@ export class SetOrigin {
     }
     [this.load, this.#hasJoined] = [new LoadWatch('found'), true];
     return unknown;
+  }
+
+  #withCarried(load: SetLoad): SetLoad {
+    if (this.#carried === null || performance.now() > this.#carried.atMs + carriedMsMax)
+      return load;
+    const { starts } = this.#carried;
+    const isCarried = (key: string): boolean =>
+      starts.has(key) || starts.has(key.slice(0, key.length / 2));
+    return { ...load, carried: new Set([...load.keys].filter(isCarried)) };
   }
 
   #originOf({ evidence }: SetLoad, now: SetPosition): Origin {

@@ -5,26 +5,34 @@ import type {
   SettingsResult,
   SettingsView,
 } from '@raftwall/admin-api';
-import {
-  type AdminPort,
-  RefusalError,
-  type SettingsRevision,
-  type SharedLog,
-} from '@raftwall/replicator';
+import { RefusalError, type SettingsRevision, type SharedLog } from '@raftwall/replicator';
 import { offLoop } from '../config/config-thread.ts';
 import { ConfigError } from '../config/fault.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import { type Sections, sectionNames, sectionsOf } from '../config/settings.ts';
+import { type Ruleset, rulesetOf } from '../managed-rules/ruleset.ts';
 import { messageOf } from '../runtime/failure-text.ts';
+import { grouped, lines } from '../runtime/member-lines.ts';
+import type { RevisionLog } from './revision-log.ts';
+import { differencesOf, type RulesChanges } from './rules-changes.ts';
 import { type RunningConfig, settingsOf } from './running-config.ts';
 
 export interface SettingsChangesDependencies {
-  readonly node: Pick<AdminPort, 'status' | 'barrier'>;
+  readonly revisions: RevisionLog;
+  readonly rules: RulesChanges;
   readonly log: SharedLog;
   readonly running: RunningConfig;
-  readonly history: () => readonly SettingsRevision[];
   /** @returns warnings @throws {Error} If this machine cannot run the configuration. */
   readonly check: (config: DaemonConfig) => Promise<readonly string[]>;
+}
+
+interface Change {
+  readonly sections: Sections;
+  /** Without one, the rules stay. */
+  readonly ruleset?: Ruleset | null;
+  readonly by: string;
+  readonly action: string;
+  readonly isDryRun: boolean;
 }
 
 interface CheckResult {
@@ -34,61 +42,47 @@ interface CheckResult {
 }
 
 const sectionsBytesMax = 256 * 1024;
-const requestsMax = 4;
-const Topic = { check: 'settings-check', follow: 'settings-follow' } as const;
+const checkTopic = 'settings-check';
 
 /** Changes of the cluster settings: every reachable member checks them, and then they are committed. */
 export class SettingsChanges implements SettingsPort {
   readonly #dependencies: SettingsChangesDependencies;
-  #requests = 0;
 
   constructor(dependencies: SettingsChangesDependencies) {
-    const { log, running, history } = dependencies;
     this.#dependencies = dependencies;
-    log.serve(Topic.check, (sections: Sections) => this.#check(sections));
-    log.serve(Topic.follow, () => running.follow(history().at(-1)).then(() => running.error));
+    dependencies.log.serve(checkTopic, (sections: Sections) => this.#check(sections));
   }
 
   history(): readonly SettingsView[] {
-    return this.#dependencies.history().map((it) => ({ ...it, ...settingsOf(it) }));
+    return this.#dependencies.revisions.history().map(({ rules, ...it }) => ({
+      ...it,
+      ...settingsOf(it),
+      ...(rules !== undefined && { hasRules: true }),
+    }));
   }
 
   apply(text: string, by: string, isDryRun: boolean): Promise<SettingsResult> {
-    return this.#limited(() => this.#apply(text, by, isDryRun));
+    return this.#dependencies.revisions.limited(() => this.#apply(text, by, isDryRun));
   }
 
   rollback(wanted: number | undefined, by: string, isDryRun: boolean): Promise<SettingsResult> {
-    return this.#limited(() => this.#rollback(wanted, by, isDryRun));
-  }
-
-  /** Each request makes work for all members, which the API's time budget does not see. */
-  async #limited(request: () => Promise<SettingsResult>): Promise<SettingsResult> {
-    if (this.#requests >= requestsMax)
-      throw new RefusalError(
-        'busy',
-        `this node is checking ${requestsMax} other changes of the cluster settings`,
-      );
-    this.#requests += 1;
-    try {
-      return await request();
-    } finally {
-      this.#requests -= 1;
-    }
+    return this.#dependencies.revisions.limited(() => this.#rollback(wanted, by, isDryRun));
   }
 
   async #apply(text: string, by: string, isDryRun: boolean): Promise<SettingsResult> {
-    const base = await this.#newest();
+    const base = await this.#dependencies.revisions.newest();
     try {
       const { sections, ignoredKeys } = await offLoop(
         'parseSettingsFile',
         text,
         this.#dependencies.running.current,
       );
-      const result = await this.#change(
-        base,
-        { ...settingsOf(base).sections, ...sections },
-        { by, action: 'apply', isDryRun },
-      );
+      const result = await this.#change(base, {
+        sections: { ...settingsOf(base).sections, ...sections },
+        by,
+        action: 'apply',
+        isDryRun,
+      });
       const ignored =
         ignoredKeys.length === 0
           ? []
@@ -104,98 +98,81 @@ export class SettingsChanges implements SettingsPort {
     by: string,
     isDryRun: boolean,
   ): Promise<SettingsResult> {
-    const base = await this.#newest();
+    const { revisions, rules } = this.#dependencies;
+    // Unconfirmed rules are the last change.
+    const cancelled = wanted === undefined ? await rules.cancelIfPending(isDryRun) : null;
+    if (cancelled !== null) return cancelled;
+    const base = await revisions.newest();
     if (base === undefined)
       throw invalid('No cluster settings have been applied, so the files are in force');
     const revision = wanted ?? base.revision - 1;
-    const history = this.#dependencies.history();
+    const history = revisions.history();
     const target = history.find((it) => it.revision === revision);
     if (revision !== 0 && target === undefined)
       throw invalid(
         `There is no revision ${revision}. The history has ${history[0]?.revision} to ${base.revision}, and 0 means the files`,
       );
-    return await this.#change(base, settingsOf(target).sections, {
+    const ruleset = rulesetOf(target);
+    const result = await this.#change(base, {
+      sections: settingsOf(target).sections,
+      ruleset,
       by,
       action: `rollback to ${revision}`,
       isDryRun,
     });
+    if (ruleset !== null || base.rules === undefined) return result;
+    const kept = `Revision ${revision} has no ruleset, so the rules stay as they are.`;
+    return { ...result, warnings: [...result.warnings, kept] };
   }
 
-  async #newest(): Promise<SettingsRevision | undefined> {
-    const { node, history } = this.#dependencies;
-    await node.barrier().catch(() => {
-      throw new RefusalError(
-        'no-quorum',
-        'cluster settings cannot be checked or changed without a quorum',
-      );
-    });
-    return history().at(-1);
-  }
-
-  async #change(
-    base: SettingsRevision | undefined,
-    sections: Sections,
-    {
-      by,
-      action,
-      isDryRun,
-    }: { readonly by: string; readonly action: string; readonly isDryRun: boolean },
-  ): Promise<SettingsResult> {
-    const { node, log } = this.#dependencies;
-    const [before, status, text] = [settingsOf(base), node.status(), JSON.stringify(sections)];
-    if (text.length > sectionsBytesMax)
+  async #change(base: SettingsRevision | undefined, change: Change): Promise<SettingsResult> {
+    const { revisions, rules } = this.#dependencies;
+    const { sections, action, isDryRun } = change;
+    const before = settingsOf(base);
+    if (JSON.stringify(sections).length > sectionsBytesMax)
       throw invalid(`The settings are larger than the limit of ${sectionsBytesMax} bytes`);
-    const reachable = status.members.flatMap((it) => (it.reachable ? it.id : []));
+    const { members } = revisions;
+    const reachable = members.flatMap((it) => (it.reachable ? it.id : []));
     const results = await this.#askAll(reachable, sections);
     const changedNames = sectionNames.filter(
       (name) => !isDeepStrictEqual(before.sections[name], sections[name]),
     );
-    const changed = changedNames.length > 0;
     const result: SettingsResult = {
-      ...{ revision: before.revision, changed, committed: false, sections: Object.keys(sections) },
+      revision: before.revision,
+      changed: changedNames.length > 0,
+      committed: false,
+      sections: Object.keys(sections),
       differences: grouped(results, (it) => it.differences).map(([it, members]) => ({
         ...it,
         members,
       })),
       warnings: lines(results, (it) => it.warnings),
-      members: status.members.map(({ id }) => ({
-        id,
-        reachable: reachable.includes(id),
-        error: null,
-      })),
+      members,
     };
-    if (isDryRun || !changed) return result;
-    const revision = before.revision + 1;
+    const by = revisions.authorOf(change.by);
+    const ruleset = rulesetOf(base);
+    if (change.ruleset && change.ruleset.data !== ruleset?.data) {
+      const prefix = [`${action}:`, ...changedNames.map((it) => `${it},`)].join(' ');
+      const proposal = { base, ruleset: change.ruleset, sections, by, action: prefix };
+      const ofRules = await (isDryRun ? rules.preview(proposal) : rules.commit(proposal));
+      const difference = await differencesOf(proposal, ofRules.members);
+      return {
+        ...ofRules,
+        differences: [...result.differences, ...difference],
+        warnings: [...result.warnings, ...ofRules.warnings],
+      };
+    }
+    if (isDryRun || !result.changed) return result;
     const summary = `${action}: ${changedNames.join(', ')}`;
-    if (
-      !(await log.commitSettings({
-        revision,
-        atMs: Date.now(),
-        by: `${by} on ${status.node}`,
-        summary,
-        sections: text,
-      }))
-    )
-      throw new RefusalError(
-        'busy',
-        'another change of the cluster settings came first, so this one was not made',
-      );
-    const errors = await log
-      .ask<string | null>(reachable, Topic.follow, null)
-      .catch(() => new Map<string, null>());
-    const errorOf = (id: string): string | null =>
-      errors.has(id) ? (errors.get(id) ?? null) : 'it has not confirmed the change';
-    const members = result.members.map((it) =>
-      it.reachable ? { ...it, error: errorOf(it.id) } : it,
-    );
-    return { ...result, revision, committed: true, members };
+    const revision = { by, summary, sections, ruleset };
+    return { ...result, ...(await revisions.commit(base, revision, members)) };
   }
 
   async #askAll(
     members: readonly string[],
     sections: Sections,
   ): Promise<ReadonlyMap<string, CheckResult>> {
-    const results = await this.#dependencies.log.ask<CheckResult>(members, Topic.check, sections);
+    const results = await this.#dependencies.log.ask<CheckResult>(members, checkTopic, sections);
     const errors = lines(results, (it) => it.errors);
     if (errors.length > 0) throw invalid(errors.join('\n'));
     const silent = members.filter((id) => !results.has(id));
@@ -229,26 +206,4 @@ export class SettingsChanges implements SettingsPort {
 
 function invalid(message: string): RefusalError {
   return new RefusalError('invalid-settings', message);
-}
-
-/** Each distinct item, with the members that have it. */
-function grouped<Item>(
-  results: ReadonlyMap<string, CheckResult>,
-  itemsOf: (result: CheckResult) => readonly Item[],
-): [Item, string[]][] {
-  const groups = new Map<string, [Item, string[]]>();
-  for (const id of [...results.keys()].sort()) {
-    for (const item of itemsOf(results.get(id)!)) {
-      const key = JSON.stringify(item);
-      groups.set(key, [item, [...(groups.get(key)?.[1] ?? []), id]]);
-    }
-  }
-  return [...groups.values()];
-}
-
-function lines(
-  results: ReadonlyMap<string, CheckResult>,
-  textsOf: (result: CheckResult) => readonly string[],
-): string[] {
-  return grouped(results, textsOf).map(([text, members]) => `${members.join(', ')}: ${text}`);
 }

@@ -15,10 +15,14 @@ import type { DaemonConfig } from '../config/options.ts';
 import { setName } from '../config/set-options.ts';
 import { setChangesName, setPositionsName } from '../config/state-names.ts';
 import type { Host } from '../host/host.ts';
+import type { ManagedRules } from '../managed-rules/managed-rules.ts';
+import { RulesRollout } from '../managed-rules/rules-rollout.ts';
 import type { Logger } from '../runtime/logger.ts';
 import { checkSets } from '../sets/kernel-sets.ts';
 import { ReplicatedSets } from '../sets/replicated-sets.ts';
 import { HostSettings } from './host-settings.ts';
+import { RevisionLog } from './revision-log.ts';
+import { RulesChanges } from './rules-changes.ts';
 import type { RunningConfig } from './running-config.ts';
 import { SettingsChanges } from './settings-changes.ts';
 
@@ -26,13 +30,14 @@ export interface SharedStateDependencies {
   readonly member: Replicator | Witness;
   readonly host: Host | null;
   readonly running: RunningConfig;
+  readonly rules: ManagedRules;
   readonly logger: Logger;
 }
 
 /** A firewall that forwards without its flows and sets is better than one that does not. */
 const restoreMsMax = 20_000;
 
-/** What the log holds for this machine beside the flows: the cluster settings and the sets. */
+/** What the log holds for this machine beside the flows: the cluster settings with the rules, and the sets. */
 export class SharedState {
   readonly sets: ReplicatedSets;
   readonly #dependencies: SharedStateDependencies;
@@ -69,7 +74,8 @@ export class SharedState {
   }
 
   get problems(): readonly Problem[] {
-    const { error, current } = this.#dependencies.running;
+    const { current } = this.#dependencies.running;
+    const error = this.#error;
     const text = `${current.node.id} cannot apply revision ${this.#newest?.revision ?? 0} of the cluster settings: ${error}`;
     return [
       ...(error === null ? [] : [problem('settings-not-applied', current.node.id, text)]),
@@ -78,19 +84,25 @@ export class SharedState {
   }
 
   /** From now on this node checks settings for the others too. */
-  serveChanges(node: AdminPort): SettingsChanges {
+  serveChanges(node: AdminPort): { settings: SettingsChanges; rules: RulesChanges } {
     const { running, member } = this.#dependencies;
+    const { state } = member.dependencies;
+    const log = this.#log;
     const check = async (config: DaemonConfig): Promise<readonly string[]> => [
       ...((await this.#host?.check(running.current, config)) ?? []),
       ...checkSets(setsOf(config).filter((it) => !this.sets.names.includes(it))),
     ];
-    return new SettingsChanges({
-      node,
-      running,
-      check,
-      log: this.#log,
-      history: () => member.dependencies.state.settings,
+    const follow = async (): Promise<string | null> => {
+      await Promise.all([running.follow(this.#newest), this.#dependencies.rules.follow()]);
+      return this.#error;
+    };
+    const revisions = new RevisionLog({ node, log, follow, history: () => state.settings });
+    const rollout = new RulesRollout({
+      calls: member.parts.calls,
+      reachable: () => this.#connected,
     });
+    const rules = new RulesChanges({ revisions, rollout, featureLevel: () => state.featureLevel });
+    return { settings: new SettingsChanges({ revisions, rules, running, check, log }), rules };
   }
 
   /** systemd starts keepalived and the routing daemons when the node is up. After a boot, the kernel needs its flows and sets before that. */
@@ -114,8 +126,9 @@ export class SharedState {
 
   /** Old revisions in a replayed log are skipped. */
   poll(): void {
-    const { running, member } = this.#dependencies;
+    const { running, member, rules } = this.#dependencies;
     this.#host?.poll();
+    void rules.follow();
     if (member.isCaughtUp) void running.follow(this.#newest);
     void this.sets.poll();
   }
@@ -129,7 +142,19 @@ export class SharedState {
   lack(isReady: boolean): string | null {
     const { settings, error } = this.#dependencies.running;
     const isDue = !isReady && error === null && settings.revision < (this.#newest?.revision ?? 0);
-    return isDue ? 'the cluster settings are being applied' : this.sets.lack(isReady);
+    if (isDue) return 'the cluster settings are being applied';
+    return this.#dependencies.rules.lack(isReady) ?? this.sets.lack(isReady);
+  }
+
+  get #error(): string | null {
+    const { running, rules } = this.#dependencies;
+    return running.error ?? rules.error;
+  }
+
+  get #connected(): readonly string[] {
+    const { options, parts } = this.#dependencies.member;
+    const { members } = parts.consensus.status();
+    return members.flatMap(({ id, connected }) => (connected || id === options.node ? id : []));
   }
 
   get #newest(): SettingsRevision | undefined {

@@ -24,6 +24,7 @@ import type { Host } from '../host/host.ts';
 import { isAlive } from '../kernel/host-probe.ts';
 import { NftSessionCounter } from '../kernel/session-counter.ts';
 import { UdpProbe, udpProbeDefaults } from '../kernel/udp-probe.ts';
+import type { ManagedRules } from '../managed-rules/managed-rules.ts';
 import type { AddressChanges } from '../membership/address-changes.ts';
 import { BugReport } from '../operator/bug-report.ts';
 import { Trial } from '../operator/trial.ts';
@@ -41,6 +42,7 @@ interface ClusterParts {
   readonly tcp: TcpTransport;
   readonly shared: SharedState;
   readonly running: RunningConfig;
+  readonly rules: ManagedRules;
   readonly master: MasterStore;
   readonly drainStore: DrainStore;
   readonly addresses: AddressChanges;
@@ -79,7 +81,7 @@ export class OperatorParts {
     const { calls } = member.parts;
     const share = new LoopShare();
     const node = this.#makeAdmin(cluster, share);
-    const settings = shared.serveChanges(node);
+    const { settings, rules } = shared.serveChanges(node);
     const { counters, table } = member.dependencies;
     metrics.observe({
       node,
@@ -124,7 +126,7 @@ export class OperatorParts {
       readText: (file) => this.enrollment?.readApiTokens(file) ?? readTokensText(file),
       tokens: this.enrollment ?? undefined,
       config: () => writtenConfig(config()),
-      ...{ registry, settings, charts },
+      ...{ registry, settings, rules, charts },
       bugReport: () => bugReport.collect(),
       timeline: (query) => timeline.read(query),
       logger,
@@ -176,7 +178,7 @@ export class OperatorParts {
   }
 
   #makeAdmin(
-    { tcp, shared, running, master, drainStore, addresses }: ClusterParts,
+    { tcp, shared, running, rules, master, drainStore, addresses }: ClusterParts,
     share: LoopShare,
   ): Admin {
     const { certificates, config, joinGate, logger, moveBars, stops, timeline } = this.#wiring;
@@ -199,6 +201,7 @@ export class OperatorParts {
     );
     const comparison = new MemberComparison({
       revision: () => running.settings.revision,
+      areRulesChanging: () => rules.isChanging,
       member,
       host: this.#host && joinGate.withVips(this.#host),
       config,
@@ -207,6 +210,7 @@ export class OperatorParts {
     stops.push(() => comparison.stop());
     const judge = this.#makeJudge();
     stops.push(async () => judge?.stop());
+    rules.serve(member.parts.calls, judge, (event) => timeline.store.add(event));
     const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
       comparison,
       followsCrash: timeline.runs.followsCrash,

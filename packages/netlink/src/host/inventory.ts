@@ -23,6 +23,7 @@ const ADDRESS = { headerBytes: 8, address: 1, globalScope: 0 } as const;
 const NETLINK_XFRM = 6;
 const XFRM = { getPolicyCounts: 0x25, headerBytes: 4, counts: 1 } as const;
 const NFT_CHAIN = { get: (SUBSYSTEM_NFTABLES << 8) | 4, table: 1, name: 3, hook: 4 };
+const NFT_TABLE = { get: (SUBSYSTEM_NFTABLES << 8) | 1, name: 1, flags: 2, ownerFlag: 2 };
 
 export interface ListedLink {
   readonly index: number;
@@ -84,11 +85,28 @@ export function listBaseChains(): { family: string; table: string; name: string 
     const attributes = body.subarray(NFGEN_HEADER_BYTES);
     if (attribute(attributes, NFT_CHAIN.hook) === undefined) return [];
     return {
-      family: Object.keys(NFT_FAMILIES).find((it) => NFT_FAMILIES[it] === body[0]) ?? '',
+      family: familyOf(body),
       table: textAttribute(attributes, NFT_CHAIN.table),
       name: textAttribute(attributes, NFT_CHAIN.name),
     };
   });
+}
+
+/** The tables of nftables. Only its own program can change a table that has an owner. */
+export function listTables(): { family: string; name: string; hasOwner: boolean }[] {
+  return ask(NETLINK_NETFILTER, NFT_TABLE.get, NLM_F_DUMP, NFGEN_HEADER_BYTES).map((body) => {
+    const attributes = body.subarray(NFGEN_HEADER_BYTES);
+    const flags = attribute(attributes, NFT_TABLE.flags)?.readUInt32BE() ?? 0;
+    return {
+      family: familyOf(body),
+      name: textAttribute(attributes, NFT_TABLE.name),
+      hasOwner: (flags & NFT_TABLE.ownerFlag) !== 0,
+    };
+  });
+}
+
+function familyOf(body: Buffer): string {
+  return Object.keys(NFT_FAMILIES).find((it) => NFT_FAMILIES[it] === body[0]) ?? '';
 }
 
 /** Sends a request whose header is all zeros. @returns the bodies of the answers; none if the kernel lacks the subsystem */

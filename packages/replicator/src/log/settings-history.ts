@@ -9,12 +9,15 @@ export interface SettingsRevision {
   readonly summary: string;
   /** JSON, which only the daemon reads. */
   readonly sections: string;
+  /** From feature level 5: the confirmed nftables ruleset, if there is one. Only the daemon reads it. */
+  readonly rules?: string;
 }
 
 export const settingsRevisionsKept = 20;
 
 export function settingsFieldsOf(it: SettingsRevision): unknown[] {
-  return [it.revision, it.atMs, it.by, it.summary, it.sections];
+  const fields = [it.revision, it.atMs, it.by, it.summary, it.sections];
+  return it.rules === undefined ? fields : [...fields, it.rules];
 }
 
 export function readSettingsRevision(read: FieldReader): SettingsRevision {
@@ -24,5 +27,6 @@ export function readSettingsRevision(read: FieldReader): SettingsRevision {
     by: read.text('by'),
     summary: read.text('summary'),
     sections: read.text('sections'),
+    ...(read.hasMore && { rules: read.text('rules') }),
   };
 }

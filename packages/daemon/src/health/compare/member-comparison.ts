@@ -36,6 +36,8 @@ export interface MemberComparisonDependencies {
   readonly host: FirewallSources | null;
   readonly revision: () => number;
   readonly config: () => DaemonConfig;
+  /** The firewalls are loading the cluster's ruleset. The last result stands meanwhile. */
+  readonly areRulesChanging?: () => boolean;
 }
 
 /** Every other status of the health watch. */
@@ -163,7 +165,7 @@ export class MemberComparison implements Comparison {
         urgent.own,
         this.#peerNeeds(status),
       );
-      await this.#compare(status);
+      if (!this.#dependencies.areRulesChanging?.()) await this.#compare(status);
     } catch (error) {
       this.#inputs = '';
       this.#result.problems = [incomplete(status.node, messageOf(error), 'unreadable')];

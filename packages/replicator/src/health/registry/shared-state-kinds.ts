@@ -11,9 +11,9 @@ export const sharedStateKinds = {
     ...risk,
     title: 'A member cannot apply the cluster settings',
     cause:
-      'The settings conflict with the raftwall.yaml or the kernel of that member. It may have been down when the settings were applied, so it could not refuse them. It tries again every 5 seconds.',
+      "The settings conflict with the raftwall.yaml or the kernel of that member. Or its nft refuses the cluster's rules. It may have been down when the settings were applied, so it could not refuse them. It tries again every 5 seconds.",
     remedy:
-      'Give that member the interface, program or key that the message names, or run `raftwall config rollback`.',
+      'Give that member the interface, program, file or key that the message names, or run `raftwall config rollback`.',
   },
   'set-missing': {
     ...setRisk,

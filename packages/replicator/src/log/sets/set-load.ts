@@ -1,11 +1,14 @@
 import type { Origin, SetMerge } from './set-merge.ts';
-import { deleted, isUnknown, Operation, Source } from './set-row.ts';
+import { deleted, isUnknown, Operation, rowOf, Source } from './set-row.ts';
+import type { StoredSet } from './set-table.ts';
 
 /** The elements with which a set was created. */
 export interface SetLoad {
   readonly keys: ReadonlySet<string>;
   /** Those of the keys that are known to belong to the load. The others may be bans. */
   readonly declared: ReadonlySet<string>;
+  /** Those of the keys that raftwalld has brought along from the set before the load. */
+  readonly carried?: ReadonlySet<string>;
   /**
    * - `exact`: one transaction has created the set with these keys.
    * - `watched`: the set was created a moment ago, and had these keys when it stopped growing.
@@ -37,8 +40,17 @@ export interface LoadContext {
  */
 export function followLoad(merge: SetMerge, load: SetLoad, context: LoadContext): number {
   const unknown = context.origin.kind === 'reloaded' ? deleteReplaced(merge, load, context) : 0;
-  for (const key of load.keys) declare(merge, key, load, context);
+  for (const key of load.keys) if (!load.carried?.has(key)) declare(merge, key, load, context);
   return unknown;
+}
+
+/** Call it before `join`. A carried element goes if it was deleted while the load ran, or if it was declared and no longer is. */
+export function dropOutdated(merge: SetMerge, stored: StoredSet, { carried }: SetLoad): void {
+  for (const key of carried ?? []) {
+    const row = merge.changes.newest(key) ?? stored.rows.get(key);
+    if (row?.expiresMs === 0 || row?.source === Source.declared)
+      merge.changes.put(key, rowOf(deleted, Operation.delete, row.source));
+  }
 }
 
 function deleteReplaced(merge: SetMerge, { keys }: SetLoad, context: LoadContext): number {

@@ -5,6 +5,7 @@ import { CounterService } from './counter-service.ts';
 import type { MovePlan } from './guard-topic.ts';
 import type { Mover } from './judgement.ts';
 import type { CountingKernel } from './port.ts';
+import { RulesWatch } from './rules-watch.ts';
 import { sumOf } from './session-history.ts';
 import { chooseSample, type Sample } from './session-sample.ts';
 import {
@@ -47,7 +48,7 @@ export class TrafficJudge {
     const { id } = move.plan;
     let reason = `There was no traffic to judge by: ${options.node} forwarded no replicated session in both directions, and no new connections.`;
     try {
-      const sample = parts.firewall?.meter?.isIdle ? null : await this.#sample(move);
+      const sample = parts.firewall?.meter?.isIdle ? null : await this.#sample(move.plan);
       if (sample !== null && sample.sessions.length + sample.services.length > 0)
         return await this.#watch(move, sample);
     } catch (error) {
@@ -60,11 +61,38 @@ export class TrafficJudge {
     };
   }
 
+  /** Begins to count this firewall's traffic before a change of its rules. Never rejects. */
+  async watchRules(id: string): Promise<RulesWatch> {
+    const { options, parts, dependencies } = this.#dependencies.member;
+    const counters = this.#counters;
+    const ports = {
+      node: options.node,
+      read: async () => (await counters.read(id)).counts,
+      sleep: (ms: number) => pause(dependencies.clock, ms),
+      close: () => counters.end(id),
+    };
+    if (parts.firewall?.meter?.isIdle) return new RulesWatch([], ports);
+    try {
+      const groups = options.groups.map(({ name }) => name);
+      const { sessions, services } = await this.#sample({ id, groups });
+      await counters.watch(
+        id,
+        sessions,
+        services.map(({ service }) => service),
+      );
+      const watch = new RulesWatch([...sessions, ...services], ports);
+      await watch.takeBaseline();
+      return watch;
+    } catch (error) {
+      return new RulesWatch([], ports, countingFailure(options.node, error));
+    }
+  }
+
   stop(): Promise<void> {
     return this.#counters.end();
   }
 
-  async #sample({ plan }: WatchedMove): Promise<Sample> {
+  async #sample(plan: Pick<MovePlan, 'id' | 'groups'> & Partial<MovePlan>): Promise<Sample> {
     const { dependencies, selectors } = this.#dependencies.member;
     await this.#counters.use(plan.id, ({ counter }) => counter.sample());
     await pause(dependencies.clock, sampleMs[plan.kind === 'hand-over' ? 'handOver' : 'planned']);

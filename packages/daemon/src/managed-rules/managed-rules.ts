@@ -1,0 +1,216 @@
+import { basename, dirname, join, resolve } from 'node:path';
+import { kernelIncarnation } from '@raftwall/netlink';
+import type { Clock, PeerCalls, RulesWatch, TrafficJudge } from '@raftwall/replicator';
+import type { DaemonConfig } from '../config/options.ts';
+import { defaultIncludeDirectory, nftablesConfs } from '../config/rules-options.ts';
+import { messageOf } from '../runtime/failure-text.ts';
+import type { Logger } from '../runtime/logger.ts';
+import type { NewEvent } from '../timeline/stored-event.ts';
+import { NftHost, type NftPlan } from './nft-host.ts';
+import { RulesFiles } from './rules-files.ts';
+import { type ReturnCause, type RulesChange, RulesKeeper } from './rules-keeper.ts';
+import {
+  type CheckResult,
+  type LoadRequest,
+  rulesTopics,
+  type StepResult,
+} from './rules-topics.ts';
+import type { Ruleset } from './ruleset.ts';
+import { RunTimeElements, type SetSource } from './run-time-elements.ts';
+
+export interface ManagedRulesDependencies {
+  readonly config: () => DaemonConfig;
+  readonly configFile: string | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly sets: SetSource;
+  /** The ruleset of the newest revision; null also while the node has not caught up. */
+  readonly newest: () => Ruleset | null;
+  /** Has the rules listed again for the comparison. */
+  readonly listRules: () => void;
+}
+
+const returnTexts: Readonly<Record<ReturnCause, string>> = {
+  deadline: 'the new ones were not confirmed in time',
+  cancelled: 'the change was cancelled',
+  superseded: 'another change was confirmed',
+  restart: 'raftwalld stopped before the new ones were confirmed',
+};
+/** The firewalls load a change within this time of each other, and list it. */
+const changingMs = 5_000;
+const listAfterMs = 1_000;
+const done: StepResult = { errors: [], warnings: [] };
+
+/** This member's part in the cluster's ruleset. A witness only answers that it is one. */
+export class ManagedRules {
+  readonly #dependencies: ManagedRulesDependencies;
+  readonly #host: NftHost;
+  readonly #keeper: RulesKeeper<NftPlan>;
+  /** Events wait here until the timeline has started. */
+  readonly #earlyEvents: NewEvent[] = [];
+  #record: (event: NewEvent) => unknown = (event) => this.#earlyEvents.push(event);
+  #watch: { readonly id: string; readonly watch: RulesWatch } | null = null;
+  #changedAtMs = Number.NEGATIVE_INFINITY;
+  #listTimer: NodeJS.Timeout | undefined;
+
+  constructor(dependencies: ManagedRulesDependencies) {
+    const { config, configFile, clock, sets } = dependencies;
+    const { dataDir, witness } = config().node;
+    const includeDirectory =
+      configFile === undefined ? defaultIncludeDirectory : includeDirectoryOf(configFile);
+    this.#dependencies = dependencies;
+    this.#host = new NftHost({
+      files: new RulesFiles(dataDir, witness ? '' : kernelIncarnation()),
+      elements: new RunTimeElements(sets),
+      includeDirectory,
+      bootFiles: nftablesConfs(dirname(dirname(includeDirectory))),
+      onLoad: () => this.#noteLoad(),
+    });
+    this.#keeper = new RulesKeeper({
+      host: this.#host,
+      clock,
+      onReturn: (cause) =>
+        this.#note('warning', `returned to its earlier rules, because ${returnTexts[cause]}`),
+    });
+  }
+
+  /** Why this firewall does not run the rules that it should. */
+  get error(): string | null {
+    return this.#keeper.error?.replaceAll('\n', '. ') ?? null;
+  }
+
+  /** The firewalls' rules may differ now, and will be equal in a moment. */
+  get isChanging(): boolean {
+    return performance.now() < this.#changedAtMs + changingMs;
+  }
+
+  /** A firewall with old rules must not take the traffic. Once it is ready, only a failure counts. */
+  lack(isReady: boolean): string | null {
+    const newest = this.#wanted();
+    if (newest === null || newest.id === this.#keeper.confirmed) return null;
+    if (this.error !== null) return "it cannot load the cluster's rules";
+    return isReady ? null : "the cluster's rules are being loaded";
+  }
+
+  /** It needs no other part of the node, so a start that fails later has still undone an unconfirmed change. */
+  async start(): Promise<void> {
+    const { config, logger } = this.#dependencies;
+    if (config().node.witness) return;
+    try {
+      await this.#keeper.start();
+      if (this.#refusal === null && (await this.#host.hasBootedWithout()))
+        await this.#host.loadConfirmed();
+    } catch (error) {
+      logger.error(`Could not load the confirmed rules: ${messageOf(error)}`);
+      this.#keeper.confirmed = null;
+    }
+  }
+
+  serve(calls: PeerCalls, judge: TrafficJudge | undefined, record: (it: NewEvent) => void): void {
+    const keeper = this.#keeper;
+    this.#record = record;
+    for (const event of this.#earlyEvents.splice(0)) record(event);
+    calls.serve(rulesTopics.check, ({ change, isDryRun }) => this.#check(change, isDryRun));
+    calls.serve(rulesTopics.sample, async (id) => {
+      await this.#closeWatch();
+      if (judge) this.#watch = { id, watch: await judge.watchRules(id) };
+      return true as const;
+    });
+    calls.serve(rulesTopics.load, (request) => this.#load(request));
+    calls.serve(rulesTopics.judge, (id) =>
+      this.#watch?.id === id ? this.#watch.watch.conclude() : undefined,
+    );
+    calls.serve(rulesTopics.cancel, async (id) => {
+      if (this.#watch?.id === id) await this.#closeWatch();
+      await keeper.cancel(id);
+      return { ...done, errors: this.error === null ? [] : [this.error] };
+    });
+    calls.serve(rulesTopics.state, () => {
+      if (keeper.unconfirmed === null) return { unconfirmed: null };
+      const { change, firewalls, leftMs } = keeper.unconfirmed;
+      const { ruleset, base, by } = change;
+      return { unconfirmed: { id: ruleset.id, base, by, firewalls, leftMs } };
+    });
+    calls.serve(rulesTopics.fetch, (id) => {
+      const ruleset = keeper.unconfirmed?.change.ruleset;
+      return ruleset?.id === id ? ruleset : undefined;
+    });
+  }
+
+  /** Resolves when this firewall has the newest ruleset, or `error` is set. */
+  async follow(): Promise<void> {
+    if (this.#wanted() !== null) await this.#keeper.follow(() => this.#wanted());
+  }
+
+  async stop(): Promise<void> {
+    await this.#keeper.stop();
+    clearTimeout(this.#listTimer);
+  }
+
+  /** Why this firewall takes no ruleset. */
+  get #refusal(): string | null {
+    const { rules, kernel } = this.#dependencies.config();
+    if (!rules?.managed) return 'rules.managed is not set in its raftwall.yaml';
+    return kernel.apply ? null : 'it is in a trial, which changes nothing for packets';
+  }
+
+  #wanted(): Ruleset | null {
+    const { config, newest } = this.#dependencies;
+    return config().node.witness || this.#refusal !== null ? null : newest();
+  }
+
+  async #check(change: RulesChange, isDryRun: boolean): Promise<CheckResult> {
+    if (this.#dependencies.config().node.witness)
+      return { ...done, isFirewall: false, isSame: true };
+    try {
+      if (this.#refusal !== null) throw new Error(this.#refusal);
+      await this.follow();
+      const { warnings, isSame } = await this.#keeper.check(change, isDryRun);
+      return { errors: [], warnings, isFirewall: true, isSame };
+    } catch (error) {
+      return { ...failure(error), isFirewall: true, isSame: false };
+    }
+  }
+
+  async #load({ id, firewalls, forMs, isJudged }: LoadRequest): Promise<StepResult> {
+    const { node } = this.#dependencies.config();
+    this.#changedAtMs = performance.now();
+    if (node.witness) return done;
+    try {
+      if (forMs === null) return { errors: [], warnings: await this.#keeper.reload(id) };
+      const warnings = await this.#keeper.load(id, firewalls, forMs);
+      const by = this.#keeper.unconfirmed?.change.by;
+      if (isJudged) this.#note('info', `loaded the rules of ${by}, which need a confirmation`);
+      return { errors: [], warnings };
+    } catch (error) {
+      return failure(error);
+    }
+  }
+
+  async #closeWatch(): Promise<void> {
+    const watch = this.#watch?.watch;
+    this.#watch = null;
+    await watch?.close();
+  }
+
+  #noteLoad(): void {
+    this.#changedAtMs = performance.now();
+    clearTimeout(this.#listTimer);
+    this.#listTimer = setTimeout(this.#dependencies.listRules, listAfterMs).unref();
+  }
+
+  #note(severity: 'info' | 'warning', what: string): void {
+    const { config, logger } = this.#dependencies;
+    const message = `${config().node.id} ${what}.`;
+    logger[severity === 'info' ? 'info' : 'warn'](message);
+    this.#record({ kind: 'settings', topic: `rules ${severity}`, severity, message });
+  }
+}
+
+function includeDirectoryOf(configFile: string): string {
+  return join(dirname(resolve(configFile)), basename(defaultIncludeDirectory));
+}
+
+function failure(error: unknown): StepResult {
+  return { errors: messageOf(error).split('\n'), warnings: [] };
+}
