@@ -8,6 +8,9 @@ firewalls:
       cluster: { name: edge }
       vrrp: { instance: { group: G1 } }
 
+    # Optional: one nftables ruleset for all firewalls.
+    # raftwall_rules: site.nft
+
     # Leave the rest out if the firewalls have their own keepalived.conf.
     raftwall_keepalived_template: keepalived.conf.j2
     vrrp_instances:

@@ -103,6 +103,21 @@
       register: keepalived
       notify: Reload keepalived
 
+    - name: Write this firewall's part of the rules
+      when: raftwall_local_rules is defined
+      block:
+        - name: Create the directory for includes
+          ansible.builtin.file:
+            path: /etc/raftwall/rules.d
+            state: directory
+            mode: "0755"
+
+        - name: Write local.nft
+          ansible.builtin.copy:
+            content: "{{ raftwall_local_rules }}"
+            dest: /etc/raftwall/rules.d/local.nft
+            mode: "0644"
+
     # In check mode it would judge the old files, so it runs only if they are up to date.
     - name: Run raftwall up
       when: not ansible_check_mode or [copied, package, secret, config, keepalived] | select('changed') | list == []
@@ -119,3 +134,33 @@
     # Only raftwall up may start keepalived, because it knows when the firewall is ready.
     - name: Reload keepalived
       ansible.builtin.command: systemctl try-reload-or-restart keepalived
+
+- name: Apply the rules
+  hosts: firewalls
+  become: true
+  gather_facts: false
+  tasks:
+    # In check mode the cluster may lack the files above, so the rules are compared only on one that is up to date.
+    - name: Apply the rules on one firewall, for all
+      when: raftwall_rules is defined and not (ansible_check_mode and (up is skipped or up is changed))
+      run_once: true
+      block:
+        - name: Compare the rules
+          ansible.builtin.command:
+            cmd: raftwall config diff - --json
+            stdin: "{{ lookup('ansible.builtin.template', raftwall_rules) }}"
+          check_mode: false
+          register: rules
+          changed_when: rules.rc == 0 and (rules.stdout | from_json).changed
+
+        - name: Load the rules
+          when: rules is changed
+          ansible.builtin.command:
+            cmd: raftwall rules apply - --confirm-within 2m
+            stdin: "{{ lookup('ansible.builtin.template', raftwall_rules) }}"
+
+        - name: Confirm the rules through a new connection
+          when: rules is changed
+          ansible.builtin.command: raftwall rules confirm
+          vars:
+            ansible_control_path: none

@@ -35,7 +35,7 @@ export interface NftHostDependencies {
 
 type Confirmed = ConfirmedRules & { readonly outline: Outline };
 
-const noOutline: Outline = { tables: [], flushed: [], body: '' };
+const noOutline: Outline = { tables: [], flushed: [], body: '', foreignChange: null };
 
 /** Loads rulesets with nft. raftwall's own tables are never part of a transaction. */
 export class NftHost implements RulesHost<NftPlan> {
@@ -73,13 +73,15 @@ export class NftHost implements RulesHost<NftPlan> {
     const script = await withIncludes(await textOf(ruleset), name, includeDirectory);
     const { text } = script;
     const placeOf = (line: number): string => script.placeOf(line);
-    const outline = await outlineOf(text).catch((error) => {
+    const fail = (error: unknown): never => {
       if (!(error instanceof PlacedError)) throw error;
       throw new Error(`${placeOf(lineAt(text, error.offset))}: ${error.message}`);
-    });
+    };
+    const outline = await outlineOf(text).catch(fail);
     const removed = this.#removedBy(outline);
     const transaction = { removed, body: outline.body, placeOf };
     await checkTransaction(transaction);
+    if (outline.foreignChange !== null) fail(outline.foreignChange);
     if (outline.tables.length + outline.flushed.length === 0)
       throw new Error(`${name} has no table. To remove all rules, write: flush ruleset`);
     const wayBack = { id, tables: outline.tables, saved: await this.#save(removed, text) };

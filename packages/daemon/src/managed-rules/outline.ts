@@ -11,6 +11,8 @@ export interface Outline {
   readonly flushed: readonly string[];
   /** The text with spaces in place of `flush ruleset`, which would remove raftwall's tables too. */
   readonly body: string;
+  /** The first statement for another table. It may be a typing error, so nft's own errors come first. */
+  readonly foreignChange: PlacedError | null;
 }
 
 const verbs = ['add', 'create', 'insert', 'replace', 'delete', 'destroy', 'flush', 'rename'];
@@ -20,12 +22,13 @@ const objects = /^(rule|chain|set|map|element|flowtable|counter|quota|limit|secm
 
 /**
  * @param text without includes
- * @throws {PlacedError} If a statement could not be undone.
+ * @throws {PlacedError} If a statement cannot be part of a ruleset.
  */
 export async function outlineOf(text: string): Promise<Outline> {
   const tables = new Set<string>();
   const flushed = new Set<string>();
   let body = '';
+  let foreignChange: PlacedError | null = null;
   const visit = (statement: Statement): void => {
     const { words, start, end } = statement;
     if (variableWords.includes(words[0]!)) return;
@@ -38,10 +41,11 @@ export async function outlineOf(text: string): Promise<Outline> {
         throw new PlacedError(start, 'flush ruleset must come before all tables');
       for (const family of flushedFamilies(rest, start)) flushed.add(family);
       body += text.slice(body.length, start) + text.slice(start, end).replace(/[^\n]/g, ' ');
-    } else requireDeclared(changedTable(kind, rest, tables), tables, start);
+    } else foreignChange ??= unlessDeclared(changedTable(kind, rest), tables, start);
   };
   await inSlices(statementsOf(text), visit);
-  return { tables: [...tables], flushed: [...flushed], body: body + text.slice(body.length) };
+  body += text.slice(body.length);
+  return { tables: [...tables], flushed: [...flushed], body, foreignChange };
 }
 
 /** Commands that remove these tables, whether they exist or not. */
@@ -75,18 +79,20 @@ function flushedFamilies(words: readonly string[], start: number): readonly stri
 }
 
 /** @returns null for a statement that nft will refuse */
-function changedTable(kind: string, rest: readonly string[], known: Set<string>): string | null {
+function changedTable(kind: string, rest: readonly string[]): string | null {
   if (objects.test(kind)) return tableIn(rest);
   if (kind === 'ct') return tableIn(rest.slice(1));
   // A rule needs no keyword.
-  const table = tableIn([kind, ...rest]);
-  const isRule = rest.length >= 2 && (isFamily(kind) || known.has(table));
-  return isRule ? table : null;
+  return rest.length >= 2 ? tableIn([kind, ...rest]) : null;
 }
 
-function requireDeclared(table: string | null, tables: Set<string>, start: number): void {
-  if (table === null || tables.has(table)) return;
-  throw new PlacedError(
+function unlessDeclared(
+  table: string | null,
+  tables: Set<string>,
+  start: number,
+): PlacedError | null {
+  if (table === null || tables.has(table)) return null;
+  return new PlacedError(
     start,
     `the table ${table} is not declared before this line. A ruleset can change only its own tables`,
   );

@@ -75,6 +75,7 @@ describe('a cluster that is backed up', () => {
     return `cluster: { name: one, members: [${members.join(', ')}] }
 node: { id: ${id}, dataDir: ${top}/${id}${witness}, join: ${join_} }
 peers: { insecure: true }
+rules: { managed: true }
 api: { socket: ${socketOf(id)} }
 `;
   }
@@ -107,6 +108,25 @@ api: { socket: ${socketOf(id)} }
     const flow = `-I -p tcp -s 10.1.0.1 -d 10.2.0.2 --sport ${sport} --dport 22 --state ESTABLISHED -t 500 -u SEEN_REPLY,ASSURED`;
     inNamespace('conntrack', ...flow.split(' '));
   }
+
+  it('has its rules in the backup', async () => {
+    const [file, rules] = [join(top, 'backup'), join(top, 'site.nft')];
+    const ask = (...args: string[]) => raftwall('--socket', socketOf('a'), ...args);
+    writeFileSync(rules, 'table inet saved\n');
+    start(...ids);
+    await expect
+      .poll(() => ask('rules', 'apply', rules, '--yes').text, waitMs)
+      .toMatch('revision 1');
+    expect(ask('snapshot', 'save', file).status).toBe(0);
+    await stop(...ids);
+    inNamespace('nft', 'delete table inet saved');
+    for (const id of ids) {
+      rmSync(join(top, id), { recursive: true });
+      expect(raftwall('snapshot', 'restore', file, '--config', configOf(id)).status).toBe(0);
+    }
+    start(...ids);
+    await expect.poll(() => inNamespace('nft', 'list', 'tables'), waitMs).toContain('inet saved');
+  });
 
   it('is restored, member by member from one file, with its flows, under new epochs', async () => {
     start(...ids);

@@ -128,6 +128,7 @@ peers: { insecure: true }
 api: { socket: ${directory}/run/raftwall.sock }
 replication: { default: sync }
 sets: [{ nft: "inet fw paid" }]
+rules: { managed: true }
 vrrp:
   instance: { group: G1 }
   fifo: ${STATE}/keepalived/fifo
@@ -209,11 +210,14 @@ vrrp:
     inside('iptables-legacy', '-w', ...'-t nat -A POSTROUTING -j SNAT --to 192.0.2.1'.split(' '));
     await expect.poll(status, wait).toMatchObject({ ready: true });
     expect(inside('nft', 'list', 'set', 'inet', 'raftwall', 'alive')).toContain('expires');
+    changeRules();
     const watchdogs = (): number => notify.messages.filter((it) => it === 'WATCHDOG=1').length;
     await expect.poll(watchdogs, wait).toBeGreaterThan(2);
     process.kill(pid, 'SIGTERM');
     expect(await ended).toEqual([0, null]);
     expect(notify.messages).toContain('STOPPING=1');
+    expect(inside('iptables-save', '-t', 'filter')).toContain('ESTABLISHED');
+    expect(inside('nft', 'list', 'table', 'inet', 'fw')).toMatch(/10\.0\.0\.9.*chain first/s);
     expect(denied()).toEqual([]);
     expect(logLines().filter((line) => line.includes('nf_conntrack_tcp_be_liberal'))).toHaveLength(
       1,
@@ -223,6 +227,23 @@ vrrp:
     const allowed = allowedSystemCalls();
     expect(used.filter((name) => !allowed.has(name))).toEqual([]);
   });
+
+  /** The second change is not confirmed. It removes a table of iptables. */
+  function changeRules(): void {
+    const apply = (text: string, ...options: string[]): void => {
+      const words = ['--socket', `${directory}/run/raftwall.sock`, 'rules', 'apply', '-'];
+      execFileSync(RAFTWALL, [...words, ...options], { input: text, stdio: 'pipe' });
+    };
+    const table = (chain: string): string =>
+      `table inet fw {\n set paid { type ipv4_addr; }\n chain ${chain} { ct state new; }\n}`;
+    mkdirSync(join(directory, 'rules.d'));
+    writeFileSync(join(directory, 'rules.d/local.nft'), table('first'));
+    inside('nft', 'add element inet fw paid { 10.0.0.9 }');
+    apply('include "local.nft"', '--yes');
+    expect(readFileSync(`${directory}/state/rules/confirmed.nft`, 'utf8')).toContain('first');
+    apply(`flush ruleset\n${table('second')}`, '--confirm-within', '1h');
+    expect(inside('nft', 'list', 'ruleset')).toMatch(/^(?!.*FORWARD).*10\.0\.0\.9.*second/s);
+  }
 
   /** strace stands between the test and the daemon. */
   function daemonPid(): number {

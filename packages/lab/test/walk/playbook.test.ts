@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -98,6 +98,31 @@ it('O1, O2: one run makes blank machines a green pair, and a second and a nightl
   await expectGreen(site, 'fw2');
   await traffic.expectAlive();
   await traffic.expectNoneLost();
+}, 600_000);
+
+it('it applies the rules, with which a firewall boots without raftwall', async () => {
+  const site = await blankSite(roots(), 2);
+  const playbook = new Playbook(site);
+  const file = join(site.directory, 'site.nft');
+  const rules = readFileSync(join(REPOSITORY, 'deploy/firewall/testcase.nft'), 'utf8');
+  writeFileSync(
+    file,
+    `include "local.nft"\n${rules.replaceAll('"eth1"', '$LAN')}table ip managed\n`,
+  );
+  playbook.vars.raftwall_rules = file;
+  playbook.vars.raftwall_local_rules = 'define LAN = "eth1"';
+  await playbook.expectSuccess();
+  await expectGreen(site);
+  await playbook.expectNoChange();
+  await onAll(site, 'nft list table ip managed');
+
+  await site.on('fw2').run('systemctl disable raftwalld keepalived');
+  await site.powerOff('fw2');
+  await site.powerOn('fw2');
+  await site.on('fw2').run('nft list table ip managed');
+  await site.on('fw2').run(`dpkg --purge raftwall
+    systemctl restart nftables
+    nft list table ip managed`);
 }, 600_000);
 
 it('O2, O3: it runs with a dead firewall, replaces it, adds a third and renumbers the sync link', async () => {
