@@ -48,6 +48,12 @@ export async function apiUnderTest(limits: Partial<ApiLimits> = {}): Promise<Api
       rollback: change,
       history: () => [{ revision: 1, atMs: 1, by: 'a', summary: 'b', sections: { sets: null } }],
     },
+    rules: {
+      show: async () => ({ revision: 1, text: '', unconfirmed: { by: 'a', secondsLeft: 5 } }),
+      apply: change,
+      confirm: change,
+      cancel: change,
+    },
     node,
     registry: wholeRegistry(node).registry,
     limits: { ...DEFAULT_LIMITS, requestsPerSecondMax: 1e9, requestBurstMax: 1e9, ...limits },

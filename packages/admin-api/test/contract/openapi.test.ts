@@ -33,6 +33,10 @@ const GOOD: Readonly<
   'post /v1/config/apply': { payload: { text: 'sets: []' } },
   'post /v1/config/diff': { payload: { text: 'sets: []' } },
   'post /v1/config/rollback': { payload: { revision: 0 } },
+  'get /v1/rules': { query: '?revision=1' },
+  'post /v1/rules/apply': { payload: { text: 'table inet fw' } },
+  'post /v1/rules/confirm': {},
+  'post /v1/rules/cancel': {},
   'get /v1/bugreport': {},
   'get /v1/trial': {},
   'get /v1/charts': {},
@@ -158,7 +162,8 @@ describe.each(plain)('$name', (route) => {
       for (const payload of ['{', '[]', '1', 'null', '{"target":{}}', '{"id":[]}', '{"other":1}']) {
         await expectProblem(route, 'bad-request', { payload, headers });
       }
-      const long = JSON.stringify({ id: 'a'.repeat(GOOD[name].payload.text ? 2 << 20 : 70_000) });
+      const fileBytes = path === '/v1/rules/apply' ? 5 << 20 : 2 << 20;
+      const long = JSON.stringify({ id: 'a'.repeat(GOOD[name].payload.text ? fileBytes : 70_000) });
       await expectProblem(route, 'body-too-large', { payload: long, headers });
       await expectProblem(route, 'unsupported-media-type', {
         payload: '<a/>',

@@ -79,7 +79,8 @@ describe('over a real TLS socket', () => {
         method: method.toUpperCase(),
         isOpen: security === undefined,
         isRead:
-          method === 'get' && !/^\/v1\/(snapshot|bugreport|join-tokens|api-tokens)$/.test(path),
+          method === 'get' &&
+          !/^\/v1\/(snapshot|bugreport|rules|join-tokens|api-tokens)$/.test(path),
       })),
     );
   });

@@ -2,7 +2,7 @@
 import { parsePrefix } from '../config/ip.ts';
 import { statementsOf, withoutComments } from './statements.ts';
 
-const listedElements = /^\t\telements = \{ ((?:[^"}]+|"[^"]*")*) \}\n/m;
+const listedElements = /^\t\telements = \{([^"}]*(?:"[^"]*"[^"}]*)*)\}\n/m;
 const interfaceNameBytes = 16;
 
 /** @param listing of one set or map */
@@ -41,7 +41,7 @@ export function startsOf(element: string): string[] {
 }
 
 /** The starts of the elements that a ruleset gives to sets of this name, also through variables. */
-export function declaredStarts(ruleset: string, set: string): Set<string> {
+export function* declaredStarts(ruleset: string, set: string): Generator<string> {
   const parts: string[] = [];
   const variables = new Map<string, string>();
   for (const { words, start, end } of statementsOf(ruleset)) {
@@ -57,8 +57,8 @@ export function declaredStarts(ruleset: string, set: string): Set<string> {
       variables.delete(name);
     }
   }
-  const pieces = parts.flatMap((it) => withoutComments(it).split(/[{},=;\n]/));
-  return new Set(pieces.flatMap((it) => startsOf(it.trim().replace(/\s+/g, ' '))));
+  for (const piece of parts.flatMap((it) => withoutComments(it).split(/[{},=;\n]/)))
+    yield* startsOf(piece.trim().replace(/\s+/g, ' '));
 }
 
 function blocksOf(table: string, set: string): string[] {

@@ -76,6 +76,7 @@ export class ManagedRules {
 
   /** Why this firewall does not run the rules that it should. */
   get error(): string | null {
+    if (this.#refusal !== null) return null;
     return this.#keeper.error?.replaceAll('\n', '. ') ?? null;
   }
 
@@ -92,7 +93,7 @@ export class ManagedRules {
     return isReady ? null : "the cluster's rules are being loaded";
   }
 
-  /** It needs no other part of the node, so a start that fails later has still undone an unconfirmed change. */
+  /** It needs neither the log nor another member, so a start that fails later has still undone an unconfirmed change. */
   async start(): Promise<void> {
     const { config, logger } = this.#dependencies;
     if (config().node.witness) return;

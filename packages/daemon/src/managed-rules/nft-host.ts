@@ -42,6 +42,8 @@ export class NftHost implements RulesHost<NftPlan> {
   readonly #dependencies: NftHostDependencies;
   #confirmed: Confirmed | null = null;
   #wayBack: WayBack | null = null;
+  /** The text of this run's last load. */
+  #loaded: string | null = null;
 
   constructor(dependencies: NftHostDependencies) {
     this.#dependencies = dependencies;
@@ -145,17 +147,20 @@ export class NftHost implements RulesHost<NftPlan> {
     const saved: SavedTable[] = [];
     for (const table of presentTables().filter((it) => removed.includes(it) && isForeign(it))) {
       const { tool, text } = await saveTable(table);
-      saved.push({ table, tool, text: elements.removeFrom(text, table, ruleset) });
+      saved.push({ table, tool, text: await elements.removeFrom(text, table, [ruleset]) });
     }
     return saved;
   }
 
   async #checkWayBack(wayBack: WayBack): Promise<void> {
-    if (wayBack.saved.every(({ tool }) => tool !== 'nft')) return;
-    await checkTransaction(this.#undoing(wayBack)).catch((error) => {
+    const { saved } = wayBack;
+    try {
+      for (const it of saved) if (it.tool !== 'nft') await restoreIptables(it, '--test');
+      if (saved.some(({ tool }) => tool === 'nft')) await checkTransaction(this.#undoing(wayBack));
+    } catch (error) {
       const cause = messageOf(error).split('\n')[0];
       throw new Error(`the present rules could not be loaded again after a mistake: ${cause}`);
-    });
+    }
   }
 
   /** It flushes nothing: tables that other programs have made since the confirmation stay. */
@@ -175,9 +180,12 @@ export class NftHost implements RulesHost<NftPlan> {
 
   async #commit(transaction: Transaction, tables: readonly string[]): Promise<readonly string[]> {
     const { elements, onLoad } = this.#dependencies;
-    const carried = await elements.collect(transaction.body, tables);
+    const present = this.#loaded ?? this.#confirmedOutline.body;
+    const carried = await elements.collect([present, transaction.body], tables);
     onLoad();
-    return await commitTransaction(transaction, carried).finally(onLoad);
+    const emptied = await commitTransaction(transaction, carried).finally(onLoad);
+    this.#loaded = transaction.body;
+    return emptied;
   }
 
   async #warningsFor(removed: readonly string[]): Promise<string[]> {

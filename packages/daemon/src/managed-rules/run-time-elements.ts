@@ -27,12 +27,15 @@ export class RunTimeElements {
     this.#sets = sets;
   }
 
-  /** @param tables those of the ruleset, which is loaded next */
-  async collect(ruleset: string, tables: readonly string[]): Promise<readonly Carried[]> {
+  /** @param rulesets the one in the kernel, and the next one @param tables those of the next one */
+  async collect(
+    rulesets: readonly string[],
+    tables: readonly string[],
+  ): Promise<readonly Carried[]> {
     const carried: Carried[] = [];
     for (const set of tables.flatMap((it) => this.#setsIn(it))) {
       const listed = elementsIn(await listingOf(set));
-      const isRunTime = this.#testFor(set, ruleset);
+      const isRunTime = await this.#testFor(set, rulesets);
       const elements: string[] = [];
       const starts: string[] = [];
       await inSlices(listed.values(), (element) => {
@@ -46,12 +49,14 @@ export class RunTimeElements {
     return carried;
   }
 
-  /** The listing of a table, with only those elements that `collect` would leave behind for this ruleset. */
-  removeFrom(listing: string, table: string, ruleset: string): string {
-    return this.#setsIn(table).reduce((text, set) => {
-      const isRunTime = this.#testFor(set, ruleset);
-      return withElements(text, nameOf(set), (it) => !isRunTime(it));
-    }, listing);
+  /** The listing of a table, with only those elements that `collect` would leave behind. */
+  async removeFrom(listing: string, table: string, rulesets: readonly string[]): Promise<string> {
+    let text = listing;
+    for (const set of this.#setsIn(table)) {
+      const isRunTime = await this.#testFor(set, rulesets);
+      text = withElements(text, nameOf(set), (it) => !isRunTime(it));
+    }
+    return text;
   }
 
   #setsIn(table: string): string[] {
@@ -60,8 +65,10 @@ export class RunTimeElements {
   }
 
   /** An element is not of run time if the last load has declared it, or if the next one does. */
-  #testFor(set: string, ruleset: string): (element: string) => boolean {
-    const declared = declaredStarts(ruleset, nameOf(set));
+  async #testFor(set: string, rulesets: readonly string[]): Promise<(it: string) => boolean> {
+    const declared = new Set<string>();
+    for (const ruleset of rulesets)
+      await inSlices(declaredStarts(ruleset, nameOf(set)), (it) => declared.add(it));
     for (const [key, { source, expiresMs }] of this.#sets.stored(`nft ${set}`)?.rows ?? []) {
       const isFromLoad = source === Source.declared || source === Source.merged;
       // The key of a range is its start and its end.

@@ -24,7 +24,10 @@ export async function saveTable(table: string): Promise<SavedTable> {
 }
 
 /** Replaces a table of iptables-nft. @throws {Error} If the tool fails. */
-export async function restoreIptables({ tool, text }: SavedTable): Promise<void> {
-  const { error } = await runTool(`${tool}-nft-restore`, [], { input: text });
+export async function restoreIptables(
+  { tool, text }: SavedTable,
+  ...options: readonly string[]
+): Promise<void> {
+  const { error } = await runTool(`${tool}-nft-restore`, options, { input: text });
   if (error !== null) throw new Error(error);
 }

@@ -10,7 +10,7 @@ import { offLoop } from '../config/config-thread.ts';
 import { ConfigError } from '../config/fault.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import { type Sections, sectionNames, sectionsOf } from '../config/settings.ts';
-import { type Ruleset, rulesetOf } from '../managed-rules/ruleset.ts';
+import { type Ruleset, rulesetOf, textOf } from '../managed-rules/ruleset.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { grouped, lines } from '../runtime/member-lines.ts';
 import type { RevisionLog } from './revision-log.ts';
@@ -151,7 +151,7 @@ export class SettingsChanges implements SettingsPort {
     };
     const by = revisions.authorOf(change.by);
     const ruleset = rulesetOf(base);
-    if (change.ruleset && change.ruleset.data !== ruleset?.data) {
+    if (change.ruleset && (await textOf(change.ruleset)) !== (await textOf(ruleset))) {
       const prefix = [`${action}:`, ...changedNames.map((it) => `${it},`)].join(' ');
       const proposal = { base, ruleset: change.ruleset, sections, by, action: prefix };
       const ofRules = await (isDryRun ? rules.preview(proposal) : rules.commit(proposal));

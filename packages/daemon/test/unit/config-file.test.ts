@@ -137,6 +137,7 @@ peers: { insecure: true }
       api: { socket: '/run/raftwall/raftwall.sock', listen: null, tls: null, tokensFile: null },
       vrrp: null,
       routing: null,
+      rules: null,
       failover: null,
       steering: null,
       sets: null,

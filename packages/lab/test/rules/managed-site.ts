@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import { type Firewall, plan } from '../../src/index.ts';
 
 export const managed = { sections: { rules: { managed: true } } };
@@ -62,8 +62,10 @@ export async function expectRules(firewalls: readonly Firewall[], mark: string):
 }
 
 export async function expectHealthy(firewalls: readonly Firewall[]): Promise<void> {
+  const healthy = { ready: true, health: { sessionsSafe: true, problems: [] } };
   for (const { raftwall } of firewalls)
-    await expect
-      .poll(() => raftwall.status(), { timeout: 40_000, interval: 250 })
-      .toMatchObject({ ready: true, health: { sessionsSafe: true, problems: [] } });
+    await vi.waitFor(async () => expect(await raftwall.status()).toMatchObject(healthy), {
+      timeout: 40_000,
+      interval: 250,
+    });
 }
