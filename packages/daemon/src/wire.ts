@@ -246,7 +246,7 @@ class WiredNode implements RunningNode {
       sets: {
         names: () => this.#config.sets?.map(setName) ?? [],
         stored: (name) => this.#shared?.sets.stored(name),
-        expectCarried: (name, starts) => this.#shared?.sets.expectCarried(name, starts),
+        expectLoad: (name, load) => this.#shared?.sets.expectLoad(name, load),
       },
       newest: () =>
         this.#member?.isCaughtUp

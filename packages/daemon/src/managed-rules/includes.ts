@@ -7,7 +7,7 @@ import { lineAt, Script } from './script.ts';
 import { PlacedError, type Statement, statementsOf } from './statements.ts';
 
 /** Of all files that one ruleset includes. A file that includes itself ends at the number. */
-export const includeLimits = { bytes: 16 * 1024 * 1024, files: 256 } as const;
+const includeLimits = { bytes: 16 * 1024 * 1024, files: 256 } as const;
 
 /**
  * Replaces each `include` by the files that it names, so that nft itself opens no file.

@@ -147,7 +147,7 @@ export class NftHost implements RulesHost<NftPlan> {
     const saved: SavedTable[] = [];
     for (const table of presentTables().filter((it) => removed.includes(it) && isForeign(it))) {
       const { tool, text } = await saveTable(table);
-      saved.push({ table, tool, text: await elements.removeFrom(text, table, [ruleset]) });
+      saved.push({ table, tool, text: await elements.removeFrom(text, table, ruleset) });
     }
     return saved;
   }
@@ -181,7 +181,7 @@ export class NftHost implements RulesHost<NftPlan> {
   async #commit(transaction: Transaction, tables: readonly string[]): Promise<readonly string[]> {
     const { elements, onLoad } = this.#dependencies;
     const present = this.#loaded ?? this.#confirmedOutline.body;
-    const carried = await elements.collect([present, transaction.body], tables);
+    const carried = await elements.collect(present, transaction.body, tables);
     onLoad();
     const emptied = await commitTransaction(transaction, carried).finally(onLoad);
     this.#loaded = transaction.body;

@@ -1,6 +1,7 @@
 import { Source, type StoredSet } from '@raftwall/replicator/sets';
 import { inSlices } from '../runtime/pacing.ts';
 import { runTool } from '../runtime/tool-output.ts';
+import type { OwnLoad } from '../sets/set-messages.ts';
 import { declaredStarts, elementsIn, startsOf, withElements } from './element-texts.ts';
 
 /** The replicated sets, by the names of `setName`. */
@@ -8,8 +9,7 @@ export interface SetSource {
   names(): readonly string[];
   /** undefined while the log has no such set, or is not read yet. */
   stored(name: string): StoredSet | undefined;
-  /** The next load of the set brings these elements along, and does not declare them. */
-  expectCarried(name: string, starts: readonly string[]): void;
+  expectLoad(name: string, load: OwnLoad): void;
 }
 
 /** The run-time elements of one set, as nft has listed them. */
@@ -27,15 +27,18 @@ export class RunTimeElements {
     this.#sets = sets;
   }
 
-  /** @param rulesets the one in the kernel, and the next one @param tables those of the next one */
+  /** @param present the ruleset in the kernel @param tables those of the next ruleset */
   async collect(
-    rulesets: readonly string[],
+    present: string,
+    next: string,
     tables: readonly string[],
   ): Promise<readonly Carried[]> {
     const carried: Carried[] = [];
     for (const set of tables.flatMap((it) => this.#setsIn(it))) {
+      const declaredBefore = await declaredIn(present, set);
+      const declared = declaredBefore.concat(await declaredIn(next, set));
       const listed = elementsIn(await listingOf(set));
-      const isRunTime = await this.#testFor(set, rulesets);
+      const isRunTime = this.#testFor(set, declared);
       const elements: string[] = [];
       const starts: string[] = [];
       await inSlices(listed.values(), (element) => {
@@ -43,17 +46,17 @@ export class RunTimeElements {
         elements.push(element);
         starts.push(...startsOf(element));
       });
-      this.#sets.expectCarried(`nft ${set}`, starts);
+      this.#sets.expectLoad(`nft ${set}`, { carried: starts, declaredBefore });
       if (elements.length > 0) carried.push({ set, elements });
     }
     return carried;
   }
 
   /** The listing of a table, with only those elements that `collect` would leave behind. */
-  async removeFrom(listing: string, table: string, rulesets: readonly string[]): Promise<string> {
+  async removeFrom(listing: string, table: string, next: string): Promise<string> {
     let text = listing;
     for (const set of this.#setsIn(table)) {
-      const isRunTime = await this.#testFor(set, rulesets);
+      const isRunTime = this.#testFor(set, await declaredIn(next, set));
       text = withElements(text, nameOf(set), (it) => !isRunTime(it));
     }
     return text;
@@ -64,11 +67,9 @@ export class RunTimeElements {
     return names.map((it) => it.slice('nft '.length));
   }
 
-  /** An element is not of run time if the last load has declared it, or if the next one does. */
-  async #testFor(set: string, rulesets: readonly string[]): Promise<(it: string) => boolean> {
-    const declared = new Set<string>();
-    for (const ruleset of rulesets)
-      await inSlices(declaredStarts(ruleset, nameOf(set)), (it) => declared.add(it));
+  /** An element is not of run time if the log knows it as declared, or if it has one of these starts. */
+  #testFor(set: string, starts: readonly string[]): (element: string) => boolean {
+    const declared = new Set(starts);
     for (const [key, { source, expiresMs }] of this.#sets.stored(`nft ${set}`)?.rows ?? []) {
       const isFromLoad = source === Source.declared || source === Source.merged;
       // The key of a range is its start and its end.
@@ -76,6 +77,12 @@ export class RunTimeElements {
     }
     return (element) => !startsOf(element).some((it) => declared.has(it));
   }
+}
+
+async function declaredIn(ruleset: string, set: string): Promise<string[]> {
+  const starts: string[] = [];
+  await inSlices(declaredStarts(ruleset, nameOf(set)), (it) => starts.push(it));
+  return starts;
 }
 
 function nameOf(set: string): string {

@@ -16,7 +16,7 @@ import type { Logger } from '../runtime/logger.ts';
 import { coalesced } from '../runtime/pacing.ts';
 import { ClusterClock, offsetByWallClock } from './cluster-clock.ts';
 import { PeerDisks, type TableAt } from './peer-disks.ts';
-import type { SetThreadOptions } from './set-messages.ts';
+import type { OwnLoad, SetThreadOptions } from './set-messages.ts';
 import { SetThread } from './set-thread.ts';
 
 export interface ReplicatedSetsDependencies {
@@ -106,8 +106,8 @@ export class ReplicatedSets {
     return this.#table.sets.get(setId(name, this.#table.typeOn(this.#options.node, name)));
   }
 
-  expectCarried(name: string, starts: readonly string[]): void {
-    this.#thread?.post({ kind: 'carried', name, starts });
+  expectLoad(name: string, load: OwnLoad): void {
+    this.#thread?.post({ kind: 'own-load', name, load });
   }
 
   onApplied(batch: SetBatch, index: number, members: readonly string[]): void {

@@ -100,10 +100,8 @@ export class SetEngine implements SetContext, ChangeSource {
 
   onMessage(message: Exclude<ToSetThread, { kind: 'stop' }>): void {
     if (message.kind === 'names') this.#watch(message.names);
-    else if (message.kind === 'carried')
-      this.#replicas
-        .find(({ name }) => name === message.name)
-        ?.origin.expectCarried(message.starts);
+    else if (message.kind === 'own-load')
+      this.#replicas.find(({ name }) => name === message.name)?.origin.expect(message.load);
     else if (message.kind === 'level') this.#featureLevel = message.featureLevel;
     else if (message.kind === 'verify') void this.#verify(message.timeoutMs);
     else if (message.kind === 'clock') this.#rebase(this.table, this.index, message.offsetMs);

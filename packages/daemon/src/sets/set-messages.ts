@@ -11,12 +11,19 @@ export interface SetThreadOptions {
   readonly namespace?: string;
 }
 
+/** raftwalld is about to load a set again. An element is named by its key, or by the start of its range. */
+export interface OwnLoad {
+  /** The run-time elements that the load brings along. */
+  readonly carried: readonly string[];
+  /** Those that the ruleset before it has declared. */
+  readonly declaredBefore: readonly string[];
+}
+
 export type SetCounts = Omit<SetVerification, 'node' | 'error'>;
 
 export type ToSetThread =
   | { readonly kind: 'names'; readonly names: readonly string[] }
-  /** See `SetOrigin.expectCarried`. */
-  | { readonly kind: 'carried'; readonly name: string; readonly starts: readonly string[] }
+  | { readonly kind: 'own-load'; readonly name: string; readonly load: OwnLoad }
   | { readonly kind: 'clock'; readonly offsetMs: number }
   | { readonly kind: 'quorum'; readonly hasQuorum: boolean }
   /** Of the cluster. It decides what a batch may have. */

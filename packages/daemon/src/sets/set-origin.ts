@@ -9,10 +9,11 @@ import {
   type StoredSet,
 } from '@raftwall/replicator/sets';
 import { LoadWatch } from './load-watch.ts';
+import type { OwnLoad } from './set-messages.ts';
 import type { SetPosition } from './set-positions.ts';
 
 /** nft has loaded a ruleset by then, and the set is read. */
-const carriedMsMax = 60_000;
+const ownLoadMsMax = 60_000;
 
 /** Knows whether the kernel's set is the one that was in sync, or comes from a reload or a boot. That decides how it is merged with the log. */
 export class SetOrigin {
@@ -22,7 +23,7 @@ export class SetOrigin {
   /** The `bootIndex` to send after the rows of the load. */
   loadEnd: number | undefined;
   #hasJoined = false;
-  #carried: { readonly starts: ReadonlySet<string>; readonly atMs: number } | null = null;
+  #ownLoad: { readonly load: OwnLoad; readonly atMs: number } | null = null;
   readonly #node: string;
   readonly #kernel: KernelSet;
 
@@ -32,14 +33,13 @@ export class SetOrigin {
     this.position = position ?? { boot: '', instance: '', index: 0 };
   }
 
-  /** raftwalld is about to load the set again, with these run-time elements. @param starts their keys, or the starts of their ranges */
-  expectCarried(starts: readonly string[]): void {
-    this.#carried = { starts: new Set(starts), atMs: performance.now() };
+  expect(load: OwnLoad): void {
+    this.#ownLoad = { load, atMs: performance.now() };
   }
 
   /** @returns the number of elements that come back after a reload because their source is unknown */
   join(merge: SetMerge, stored: StoredSet, found: SetLoad, now: SetPosition): number {
-    const load = this.#withCarried(found);
+    const load = this.#withOwnLoad(found, stored);
     const [kernel, origin, nowMs] = [this.#kernel, this.#originOf(load, now), performance.now()];
     if (origin.kind === 'reloaded') dropOutdated(merge, stored, load);
     merge.join(stored, origin, nowMs, (keys) => kernel.confirmAbsent(keys));
@@ -61,13 +61,14 @@ export class SetOrigin {
     return unknown;
   }
 
-  #withCarried(load: SetLoad): SetLoad {
-    if (this.#carried === null || performance.now() > this.#carried.atMs + carriedMsMax)
-      return load;
-    const { starts } = this.#carried;
-    const isCarried = (key: string): boolean =>
-      starts.has(key) || starts.has(key.slice(0, key.length / 2));
-    return { ...load, carried: new Set([...load.keys].filter(isCarried)) };
+  #withOwnLoad(load: SetLoad, { rows }: StoredSet): SetLoad {
+    const own = this.#ownLoad;
+    if (own === null || performance.now() > own.atMs + ownLoadMsMax) return load;
+    return {
+      ...load,
+      carried: keysWith(own.load.carried, load.keys),
+      declaredBefore: keysWith(own.load.declaredBefore, rows.keys()),
+    };
   }
 
   #originOf({ evidence }: SetLoad, now: SetPosition): Origin {
@@ -76,4 +77,10 @@ export class SetOrigin {
     if (evidence !== 'found') return { kind: 'reloaded', index: now.index };
     return { kind: instance !== '' && instance === now.instance ? 'same' : 'reloaded', index };
   }
+}
+
+/** The key of a range is its start and its end. */
+function keysWith(starts: readonly string[], keys: Iterable<string>): Set<string> {
+  const known = new Set(starts);
+  return new Set([...keys].filter((it) => known.has(it) || known.has(it.slice(0, it.length / 2))));
 }

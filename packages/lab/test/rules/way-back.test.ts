@@ -39,7 +39,7 @@ function startDaemons(firewall) {
 }
 
 step('rules that drop everything are gone at the deadline', async ({ firewalls }) => {
-  const applied = apply(firewalls[0], dropAll, '--confirm-within', '10s').catch(String);
+  const applied = apply(firewalls[0], dropAll, '--confirm-within', '10s').catch((it) => it.stdout);
   await expectRules(firewalls, 'none');
   const startMs = performance.now();
   await expect(firewalls[0].raftwall.command(['rules', 'confirm'])).rejects.toThrow();

@@ -1,5 +1,5 @@
 import type { Origin, SetMerge } from './set-merge.ts';
-import { deleted, isUnknown, Operation, rowOf, Source } from './set-row.ts';
+import { deleted, isUnknown, Operation, rowOf, type SetRow, Source } from './set-row.ts';
 import type { StoredSet } from './set-table.ts';
 
 /** The elements with which a set was created. */
@@ -9,6 +9,8 @@ export interface SetLoad {
   readonly declared: ReadonlySet<string>;
   /** Those of the keys that raftwalld has brought along from the set before the load. */
   readonly carried?: ReadonlySet<string>;
+  /** The keys of the log that raftwalld knows from the ruleset before the load. */
+  readonly declaredBefore?: ReadonlySet<string>;
   /**
    * - `exact`: one transaction has created the set with these keys.
    * - `watched`: the set was created a moment ago, and had these keys when it stopped growing.
@@ -44,13 +46,17 @@ export function followLoad(merge: SetMerge, load: SetLoad, context: LoadContext)
   return unknown;
 }
 
-/** Call it before `join`. A carried element goes if it was deleted while the load ran, or if it was declared and no longer is. */
-export function dropOutdated(merge: SetMerge, stored: StoredSet, { carried }: SetLoad): void {
-  for (const key of carried ?? []) {
-    const row = merge.changes.newest(key) ?? stored.rows.get(key);
-    if (row?.expiresMs === 0 || row?.source === Source.declared)
-      merge.changes.put(key, rowOf(deleted, Operation.delete, row.source));
-  }
+/** Call it before `join`. It deletes the elements that raftwalld's own load must not keep or bring back. */
+export function dropOutdated(merge: SetMerge, stored: StoredSet, load: SetLoad): void {
+  const newest = (key: string): SetRow | undefined =>
+    merge.changes.newest(key) ?? stored.rows.get(key);
+  const drop = (key: string): void =>
+    merge.changes.put(key, rowOf(deleted, Operation.delete, newest(key)!.source));
+  // It was deleted while the load ran, or it is no run-time element after all.
+  for (const key of load.carried ?? [])
+    if (newest(key)?.expiresMs === 0 || newest(key)?.source === Source.declared) drop(key);
+  for (const key of load.declaredBefore ?? [])
+    if (!load.keys.has(key) && isUnknown(newest(key)?.source)) drop(key);
 }
 
 function deleteReplaced(merge: SetMerge, { keys }: SetLoad, context: LoadContext): number {
