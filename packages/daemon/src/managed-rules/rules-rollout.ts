@@ -45,8 +45,11 @@ export class RulesRollout {
   /** @throws {RefusalError} Unless every reachable firewall can load it. */
   async check(change: RulesChange, isDryRun: boolean): Promise<CheckedChange> {
     const { id } = change.ruleset;
-    const members = this.#dependencies.reachable();
-    const results = await this.#ask(members, rulesTopics.check, { change, isDryRun }, answerMs.nft);
+    const { reachable } = this.#dependencies;
+    const asked = reachable();
+    const results = await this.#ask(asked, rulesTopics.check, { change, isDryRun }, answerMs.nft);
+    // The link to a member that has just lost power stays open for a moment.
+    const members = asked.filter((it) => results.has(it) || reachable().includes(it));
     const errors = linesOf(results, 'errors');
     const silent = members.filter((it) => !results.has(it));
     const firewalls = members.filter((it) => results.get(it)?.isFirewall);

@@ -19,6 +19,8 @@ table inet fw {
   chain output { type filter hook output priority 0; policy drop; }
 }`;
 
+const preferredPriority = 110;
+
 let sessions = null;
 const step = sharedCluster({ firewalls: 2, witness: true, ...managed }, async (cluster) => {
   await cluster.start();
@@ -35,7 +37,7 @@ async function boot(firewall) {
 
 function startDaemons(firewall) {
   firewall.startRaftwall();
-  firewall.startKeepalived();
+  firewall.startKeepalived(firewall.id === 'fw1' ? preferredPriority : undefined);
 }
 
 step('rules that drop everything are gone at the deadline', async ({ firewalls }) => {
@@ -70,7 +72,6 @@ step('the preferred firewall catches up, and takes the traffic back', async (clu
   await cluster.waitActive();
   writeInclude(fw2, 'local.nft', '');
   const text = `${ruleset('missed')}include "local.nft"`;
-  await expect.poll(async () => (await fw2.raftwall.status()).members[0].reachable).toBe(false);
   expect(await apply(fw2, text, '--yes')).toContain('fw1 is unreachable');
   const arrivals = await cluster.keepOpening();
   await boot(fw1);
