@@ -79,7 +79,8 @@ step('the preferred firewall catches up, and takes the traffic back', async (clu
   startDaemons(fw1);
   await expect
     .poll(() => fw1.raftwall.status().then(JSON.stringify, String), { timeout: 30_000 })
-    .toMatch(/"ready":false.*fw1 cannot apply revision 3 .*local.nft does not exist/);
+    .toMatch(/fw1 cannot apply revision 3 .*local.nft does not exist/);
+  expect(await fw1.raftwall.status()).toMatchObject({ ready: false });
   expect(cluster.holder).toBe(fw2);
   writeInclude(fw1, 'local.nft', '');
   await fw1.raftwall.waitReady(30);
