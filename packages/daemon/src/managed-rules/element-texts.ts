@@ -40,8 +40,8 @@ export function startsOf(element: string): string[] {
   );
 }
 
-/** The starts of the elements that a ruleset gives to sets of this name, also through variables. */
-export function* declaredStarts(ruleset: string, set: string): Generator<string> {
+/** The elements that a ruleset gives to sets of this name, also through variables, among other words of their declarations. */
+export function* declaredElements(ruleset: string, set: string): Generator<string> {
   const parts: string[] = [];
   const variables = new Map<string, string>();
   for (const { words, start, end } of statementsOf(ruleset)) {
@@ -58,7 +58,22 @@ export function* declaredStarts(ruleset: string, set: string): Generator<string>
     }
   }
   for (const piece of parts.flatMap((it) => withoutComments(it).split(/[{},=;\n]/)))
-    yield* startsOf(piece.trim().replace(/\s+/g, ' '));
+    yield piece.trim().replace(/\s+/g, ' ');
+}
+
+/** The first and the last address of an element that is a prefix or a range of addresses, as Latin-1. */
+export function addressRangeOf(element: string): readonly [string, string] | null {
+  const [, from = '', sign, to = ''] = /^([\w.:]+)([/-])([\w.:]+)(?: (?!\.)|$)/.exec(element) ?? [];
+  const prefix = parsePrefix(sign === '/' ? `${from}/${to}` : from);
+  if (prefix === null) return null;
+  const hostMask = (at: number): number => 0xff >> Math.min(8, Math.max(0, prefix.bits - 8 * at));
+  const last =
+    sign === '/' ? prefix.bytes.map((it, at) => it | hostMask(at)) : parsePrefix(to)?.bytes;
+  return last ? [latin1(prefix.bytes), latin1(last)] : null;
+}
+
+function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('latin1');
 }
 
 function blocksOf(table: string, set: string): string[] {
@@ -69,7 +84,6 @@ function blocksOf(table: string, set: string): string[] {
 }
 
 function formsOf(field: string): string[] {
-  const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
   if (field.startsWith('"')) return [field.slice(1, -1).padEnd(interfaceNameBytes, '\0')];
   const [first = ''] = field.split(/[/-]/);
   if (/^(?:[\da-f]{2}:){5}[\da-f]{2}$/i.test(first))

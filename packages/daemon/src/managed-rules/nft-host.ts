@@ -102,7 +102,7 @@ export class NftHost implements RulesHost<NftPlan> {
     const emptied = await this.#commit(transaction, outline.tables);
     return emptied.map(
       (set) =>
-        `the run-time elements of ${set} do not fit the new rules, and were not loaded with them`,
+        `some run-time elements of ${set} conflict with the new rules, and were not loaded with them`,
     );
   }
 

@@ -2,7 +2,8 @@ import { Source, type StoredSet } from '@raftwall/replicator/sets';
 import { inSlices } from '../runtime/pacing.ts';
 import { runTool } from '../runtime/tool-output.ts';
 import type { OwnLoad } from '../sets/set-messages.ts';
-import { declaredStarts, elementsIn, startsOf, withElements } from './element-texts.ts';
+import { Declaration } from './declaration.ts';
+import { elementsIn, startsOf, withElements } from './element-texts.ts';
 
 /** The replicated sets, by the names of `setName`. */
 export interface SetSource {
@@ -35,16 +36,17 @@ export class RunTimeElements {
   ): Promise<readonly Carried[]> {
     const carried: Carried[] = [];
     for (const set of tables.flatMap((it) => this.#setsIn(it))) {
-      const declaredBefore = await declaredIn(present, set);
-      const declared = declaredBefore.concat(await declaredIn(next, set));
+      const { starts: declaredBefore } = await Declaration.read(present, nameOf(set));
+      const declaration = await Declaration.read(next, nameOf(set));
       const listed = elementsIn(await listingOf(set));
-      const isRunTime = this.#testFor(set, declared);
+      const isRunTime = this.#testFor(set, declaredBefore.concat(declaration.starts));
       const elements: string[] = [];
       const starts: string[] = [];
       await inSlices(listed.values(), (element) => {
-        if (!isRunTime(element)) return;
+        const own = startsOf(element);
+        if (!isRunTime(element) || own.some((it) => declaration.covers(it))) return;
         elements.push(element);
-        starts.push(...startsOf(element));
+        starts.push(...own);
       });
       this.#sets.expectLoad(`nft ${set}`, { carried: starts, declaredBefore });
       if (elements.length > 0) carried.push({ set, elements });
@@ -56,7 +58,8 @@ export class RunTimeElements {
   async removeFrom(listing: string, table: string, next: string): Promise<string> {
     let text = listing;
     for (const set of this.#setsIn(table)) {
-      const isRunTime = this.#testFor(set, await declaredIn(next, set));
+      const { starts } = await Declaration.read(next, nameOf(set));
+      const isRunTime = this.#testFor(set, starts);
       text = withElements(text, nameOf(set), (it) => !isRunTime(it));
     }
     return text;
@@ -77,12 +80,6 @@ export class RunTimeElements {
     }
     return (element) => !startsOf(element).some((it) => declared.has(it));
   }
-}
-
-async function declaredIn(ruleset: string, set: string): Promise<string[]> {
-  const starts: string[] = [];
-  await inSlices(declaredStarts(ruleset, nameOf(set)), (it) => starts.push(it));
-  return starts;
 }
 
 function nameOf(set: string): string {

@@ -1,4 +1,5 @@
 import { runTool } from '../runtime/tool-output.ts';
+import { addressRangeOf } from './element-texts.ts';
 import { removalOf } from './outline.ts';
 import type { Carried } from './run-time-elements.ts';
 import { lineAt } from './script.ts';
@@ -29,8 +30,8 @@ export async function checkTransaction(transaction: Transaction): Promise<void> 
 }
 
 /**
- * Loads it together with the elements. An element that does not fit the new set is left out, such as one that a new range covers.
- * @returns the sets that are loaded without any of their elements
+ * Loads it together with the elements. An element that does not fit the new set is left out.
+ * @returns the sets that lack elements
  * @throws {Error} With one line for each error. Nothing has changed then.
  */
 export async function commitTransaction(
@@ -48,19 +49,25 @@ export async function commitTransaction(
     const hasCulprit = sizeOf(fitting) < sizeOf(sets);
     sets = hasCulprit ? fitting : await fittingSets(transaction, sets);
   }
-  const loaded = sets.map(({ set }) => set);
-  return carried.map(({ set }) => set).filter((it) => !loaded.includes(it));
+  const sizeIn = (all: readonly Carried[], set: string): number =>
+    sizeOf(all.filter((it) => it.set === set));
+  return carried.map(({ set }) => set).filter((it) => sizeIn(sets, it) < sizeIn(carried, it));
 }
 
-/** For an error that names no element. It always leaves out a set. */
+/** For an error that names no element, as when a run-time range contains a declared one. It always leaves something out. */
 async function fittingSets(
   transaction: Transaction,
   sets: readonly Carried[],
 ): Promise<readonly Carried[]> {
+  const fits = async (it: Carried): Promise<boolean> =>
+    (await runNft(['--check'], transaction, [it])).length === 0;
   const fitting: Carried[] = [];
-  for (const it of sets)
-    if ((await runNft(['--check'], transaction, [it])).length === 0) fitting.push(it);
-  return fitting.length < sets.length ? fitting : [];
+  for (const whole of sets) {
+    const singles = { ...whole, elements: whole.elements.filter((it) => !addressRangeOf(it)) };
+    if (await fits(whole)) fitting.push(whole);
+    else if (await fits(singles)) fitting.push(singles);
+  }
+  return sizeOf(fitting) < sizeOf(sets) ? fitting : [];
 }
 
 /** Each set has a line for its command, one for each element, and one for the brace. */

@@ -205,3 +205,23 @@ step(
     await expect(apply(firewalls[0], text + text)).rejects.toThrow('limit of 2097152 bytes');
   },
 );
+
+step(
+  'a new range may cover many bans, and the others are loaded with it',
+  async ({ firewalls }) => {
+    const [fw1, fw2] = firewalls;
+    const text = (listed) => ruleset('größer – 大', { listed }).replace('auto-merge; ', '');
+    const covered = Array.from({ length: 40 }, (_, at) => `10.9.0.${2 * at + 1}`);
+    writeFileSync(join(fw1.directory, 'sets.yaml'), 'sets: [{ nft: inet fw banned }]');
+    await fw1.raftwall.command(['config', 'apply', join(fw1.directory, 'sets.yaml')]);
+    await apply(fw1, text('10.8.0.0/24'), '--yes');
+    await nft(fw1, `add element inet fw banned { ${covered}, 10.10.0.1 }`);
+    await expect
+      .poll(() => nft(fw2, 'list set inet fw banned'), { timeout: 10_000 })
+      .toContain('10.10.0.1');
+    expect(await apply(fw1, text('10.9.0.0/24'), '--yes')).not.toContain('conflict');
+    expect(await nft(fw2, 'list set inet fw banned')).toMatch(/10\.9\.0\.0\/24, 10\.10\.0\.1\b/);
+    expect(await marksOf([fw2])).toEqual(['größer – 大']);
+    await expectHealthy(firewalls);
+  },
+);

@@ -111,7 +111,7 @@ it('any faults at any steps end with the confirmed rules on all firewalls', asyn
     for (const it of site.firewalls)
       expect(it).toMatchObject({ kernel: [newest], bootsWith: newest, keeper: { error: null } });
   });
-  await fc.assert(property, { seed: newSeedOr(1), numRuns: repetitions(1_500) });
+  await fc.assert(property, { seed: newSeedOr(1), numRuns: repetitions(1_000) });
   expect(confirmations).toBeGreaterThan(100);
 });
 

@@ -2,12 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import {
-  declaredStarts,
-  elementsIn,
-  startsOf,
-  withElements,
-} from '../../../src/managed-rules/element-texts.ts';
+import { Declaration } from '../../../src/managed-rules/declaration.ts';
+import { elementsIn, startsOf, withElements } from '../../../src/managed-rules/element-texts.ts';
 import { withIncludes } from '../../../src/managed-rules/includes.ts';
 import { outlineOf } from '../../../src/managed-rules/outline.ts';
 
@@ -116,8 +112,18 @@ describe('elements', () => {
     expect(startsOf(element)).toContain(Buffer.from(hex, 'hex').toString('latin1'));
   });
 
-  it('count as declared only in their own set, also through variables', () => {
-    const starts = declaredStarts(
+  it('are covered by declared prefixes and ranges', async () => {
+    const text = 'add element inet fw s { 10.1.0.0/23, 10.0.0.5-10.0.0.9, 10.2.0.0/16 . 22 }\n';
+    const declaration = await Declaration.read(text, 's');
+    const addresses = ['10.0.0.4', '10.0.0.9', '10.0.0.10', '10.1.1.255', '10.1.2.0', '10.2.0.1'];
+    expect(addresses.filter((it) => declaration.covers(startsOf(it)[0]))).toEqual([
+      '10.0.0.9',
+      '10.1.1.255',
+    ]);
+  });
+
+  it('count as declared only in their own set, also through variables', async () => {
+    const { starts } = await Declaration.read(
       `define ONE = 1.1.1.1
       define LIST = {
         $ONE, # 9.9.9.9
