@@ -38,7 +38,7 @@ export const ADVICE: Readonly<Record<ProblemCode, string>> = {
   'unsupported-media-type': OTHER_VERSION,
   'invalid-settings': 'Nothing was changed. raftwall config prints the running settings.',
   'invalid-rules': 'Nothing was changed. See operations/rules.md in the manual.',
-  'no-pending-rules': 'raftwall rules prints the confirmed rules.',
+  'no-pending-rules': 'Check the confirmed rules with raftwall rules.',
   'rate-limited': 'Wait a second and try again.',
   'internal-error': SEE_LOG,
   unsupported: 'See the role and the version of each member with raftwall members.',
