@@ -94,7 +94,7 @@ function daemonPage(program: Command): string {
     .entry('SIGTERM, SIGINT', 'hand the traffic over, then exit; a second SIGINT exits at once')
     .entry(
       'SIGHUP',
-      'reload the configuration. This applies log.level, capture.filter, sets, comparison.ignore, backupAddresses, the tokens and the certificates. The log names the other changed keys, which need a restart. A file with an error changes nothing.',
+      'reload the configuration. This applies log.level, capture.filter, sets, rules.managed, comparison.ignore, backupAddresses, the tokens and the certificates. The log names the other changed keys, which need a restart. A file with an error changes nothing.',
     );
   addExitCodes(page, 'raftwalld');
   addFiles(page);
