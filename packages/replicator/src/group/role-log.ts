@@ -34,7 +34,7 @@ export class RoleLog {
     const { node, group } = this.#options;
     const { node: active, epoch } = state.group(group);
     const details = { role: to.name, from: from.name, epoch, group };
-    if (to.name === 'fenced' && active !== node) {
+    if (to.name === 'fenced' && active !== null && active !== node) {
       logger.warn({ ...details, active }, `This node is MASTER, but ${active} is the active node`);
     } else logger.info(details, roleTexts[to.name]);
   }
