@@ -126,7 +126,11 @@ export class KeepalivedEdits {
     const hasScripts = site.some(
       (it) => scriptKeyword.test(it.keyword) && !this.#editor.isDisabled(it),
     );
-    if (!hasScripts) lines.push('enable_script_security');
+    // A later run does not add it, so that it changes nothing after conntrackd's scripts are gone.
+    const own = descendants(this.#source.top).filter(({ file }) => isOwnFile(file));
+    const wasLeftOut =
+      all(own, 'global_defs').length > 0 && all(own, 'enable_script_security').length === 0;
+    if (!hasScripts && !wasLeftOut) lines.push('enable_script_security');
     return lines;
   }
 
