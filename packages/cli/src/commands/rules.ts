@@ -42,7 +42,9 @@ export function apply(file: string, options: ApplyOptions): Run {
     if (!result.secondsLeft || code !== EXIT.done || json) return code;
     const asks = options.confirmWithin === undefined && file !== '-' && isatty(0) && isatty(2);
     if (!asks) {
-      await terminal.out('To keep them, run: raftwall rules confirm\n');
+      await terminal.out(
+        'To keep them, run: raftwall rules confirm\nTo undo them now, run: raftwall config rollback\n',
+      );
       return code;
     }
     terminal.err('Check that a new ssh login works. Keep these rules? [y/N] ');

@@ -100,7 +100,7 @@ step('interface names come from each firewall, and one refusal stops all', async
 step('stopped sessions are counted, and a rollback cancels the change', async ({ firewalls }) => {
   const text = ruleset('bad', { first: `tcp dport ${plan.echoPort} drop` });
   expect(await apply(firewalls[1], text, '--confirm-within', '1m')).toMatch(
-    /fw1: (\d+) of \1 live sessions in its sample stopped. Traffic has stopped to 192.168.1.3 port 7000/,
+    /fw1: (\d+) of \1 live sessions in its sample stopped. Traffic has stopped to 192.168.1.3 port 7000.*raftwall config rollback/s,
   );
   expect(await firewalls[0].raftwall.command(['config', 'rollback'])).toContain('is cancelled');
   expect(await marksOf(firewalls)).toEqual(['v1', 'v1']);
