@@ -35,6 +35,15 @@ export function unitWith(
   const holders = conf.instances.filter(
     (it) => named.includes(it.name) || vipsOf([it]).some((vip) => wanted.includes(vip)),
   );
+  if (holders.length === 0 && configured !== undefined) {
+    const isGroup = configured.kind === 'GROUP';
+    const keyword = isGroup ? 'vrrp_sync_group' : 'vrrp_instance';
+    const names = (isGroup ? conf.groups : conf.instances).map(({ name }) => name);
+    throw new CommandError(
+      `raftwall.yaml names the ${keyword} ${configured.name}, which keepalived.conf does not have`,
+      `Correct vrrp.instance. keepalived.conf has: ${names.join(', ') || 'none'}.`,
+    );
+  }
   const groups = conf.groups.filter(({ members }) =>
     holders.some((it) => members.includes(it.name)),
   );

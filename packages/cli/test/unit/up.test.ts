@@ -101,6 +101,12 @@ describe('up on a blank machine', () => {
     [`${file}node: { dataDir: /srv/raftwall }`, /\/srv\/raftwall, which is not below/],
   ])('refuses %j', (text, message) => expectRefusal(machineWith({ [CONFIG]: text }), message));
 
+  it.each(['group: G2', 'instance: VI_2'])('names a %s that keepalived.conf lacks', (wrong) => {
+    const text = `${file}vrrp: { instance: { ${wrong} } }`;
+    const root = machineWith({ [CONFIG]: text, [KEEPALIVED]: keepalived });
+    return expectRefusal(root, /names the vrrp_\w+ \w+2, which keepalived.conf does not have/);
+  });
+
   it('refuses a trial without keepalived', () =>
     expectRefusal(machineWith(), /a trial watches/, '--trial'));
 });
