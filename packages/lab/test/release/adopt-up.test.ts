@@ -42,7 +42,8 @@ it('up upgrades and adopts a pair from the previous release, and renumbers it on
     }
     await expectGreen(all);
     await expectNoChange(all);
-    await expect.poll(() => cluster.holder?.id).toBe('fw1');
+    const holders = () => cluster.firewalls.filter((it) => it.holdsVirtualAddress);
+    await expect.poll(() => holders().map(({ id }) => id)).toEqual(['fw1']);
 
     const [moves, pids] = [vipChanges(cluster), all.map(pidOf)];
     for (const [at, it] of all.entries())
