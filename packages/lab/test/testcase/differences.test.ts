@@ -129,11 +129,13 @@ scenario('G3: differing rules are shown, and move nothing', async (cluster) => {
     carriers: ['fw1'],
     standbys: ['fw2', 'fw3'],
   });
-  for (const command of ['drill fw2', 'transfer fw1']) {
-    expect(await shell(fw1, `${RAFTWALL} --socket ${fw1.raftwall.socket} ${command} 2>&1`)).toMatch(
-      /^raftwall: warning: .*-p tcp -j DROP/,
-    );
-  }
+  const raftwall = `${RAFTWALL} --socket ${fw1.raftwall.socket}`;
+  expect(await shell(fw1, `! ${raftwall} drill fw2 2>&1`)).toMatch(
+    /^raftwall: nothing was moved.*-p tcp -j DROP/,
+  );
+  expect(await shell(fw1, `${raftwall} transfer fw1 2>&1`)).toMatch(
+    /^raftwall: warning: .*-p tcp -j DROP/m,
+  );
   await shell(fw1, "nft 'add chain inet fw pass { policy accept; }'");
   await shell(fw2, 'iptables -D FORWARD 1');
 });

@@ -187,7 +187,7 @@ it('as the guide sets it up, Pacemaker follows the active node through a transfe
   await fw1.run('crm_resource --clear --resource vips');
   await carries('fw2');
 
-  await fw1.run('chmod a-x /usr/local/bin/raftwall-hook\nraftwall transfer fw1');
+  await fw1.run('chmod a-x /usr/local/bin/raftwall-hook\nraftwall transfer fw1 --force');
   await health(fw2).toMatchObject(withProblem({ code: 'failover-hook-failed', member: 'fw1' }));
   await fw1.run('chmod a+x /usr/local/bin/raftwall-hook');
   await carries('fw1');
