@@ -41,7 +41,8 @@ export class RevisionLog {
   /** All members, before a change has reached them. */
   get members(): SettingsResult['members'] {
     const { members } = this.#dependencies.node.status();
-    return members.map(({ id, reachable }) => ({ id, reachable, error: null }));
+    const sorted = members.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+    return sorted.map(({ id, reachable }) => ({ id, reachable, error: null }));
   }
 
   /** A requester of the API, as the history names it. */
