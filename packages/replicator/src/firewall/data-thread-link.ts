@@ -110,10 +110,18 @@ export class DataThreadLink {
       hasQuorum: quorum,
       isInSync: this.#groups.every(({ isReady }) => isReady),
       needsLog: standbys.some((id) => peers.includes(id) && !this.#reached.has(id)),
-      commitsRarely: knowsAll && reachesAll && !isRouted,
+      commitsRarely: knowsAll && reachesAll && !isRouted && !this.#isGivingWay,
       timeouts: this.#groups[0]!.applier.timeouts.ofKernel,
       groups: this.#groups.map((group) => group.dataSettings),
     };
+  }
+
+  /** The kernel deletes masqueraded flows when their VIP leaves. Only the log can then bring them back to this firewall. */
+  get #isGivingWay(): boolean {
+    const nowMs = this.#context.clock.nowMs();
+    return this.#groups.some(
+      ({ isActive, state }) => isActive && (state.isDrained || nowMs < state.stepBackUntilMs),
+    );
   }
 
   #onNews(news: DataNews, events: EventDispatch): void {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { transfer } from '../../sim/operations.ts';
 import { onQuietSite } from '../support/simulated-site.ts';
 
 const priorities = { fw1: 118, fw2: 110, fw3: 100 };
@@ -9,6 +10,19 @@ it('a new MASTER does not wait for the one that VRRP has replaced', () =>
     fw1.losePower();
     await world.sleep(1_500);
     expect(commitsRarely(fw2)).toBe(true);
+  }));
+
+it('a MASTER commits promptly from the start of a planned move', () =>
+  onQuietSite(1, {}, async (site) => {
+    const [master] = site.owners(0);
+    expect(commitsRarely(master)).toBe(true);
+    void transfer(
+      site.firewalls.find((it) => it !== master),
+      site,
+    );
+    await site.world.until(() => master.daemon.member.groups[0].readinessSink.value === 0, 10_000);
+    await site.world.sleep(300);
+    expect([site.owners(0)[0].id, commitsRarely(master)]).toEqual([master.id, false]);
   }));
 
 it('a MASTER waits for a silent standby until that must have stepped back', () =>
