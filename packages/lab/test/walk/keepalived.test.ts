@@ -5,7 +5,9 @@ import { stepsOf } from './readme.ts';
 
 const roots = sharedRoots();
 const [install, init] = stepsOf('README.md');
-const FILE = '/etc/keepalived/keepalived.conf';
+/** raftwall's lines are in keepalived.conf, or in the files that it includes. */
+const FILES = "$(find /etc/keepalived -name '*.conf')";
+const RESTORE = `for it in ${FILES}; do mv $it.kept $it; done`;
 
 it('in its sandbox, raftwalld detects whether keepalived runs the script and reads the track file', async () => {
   roots().download(install.script);
@@ -15,7 +17,7 @@ it('in its sandbox, raftwalld detects whether keepalived runs the script and rea
   const status = () =>
     expect.poll(() => fw1.run('raftwall status || true'), { timeout: 20_000, interval: 500 });
   const reloadWith = (edit: string): string =>
-    `sed -i.kept '${edit}' ${FILE}\nsystemctl reload keepalived`;
+    `sed -i.kept '${edit}' ${FILES}\nsystemctl reload keepalived`;
   await fw1.run(init.script.split('\n')[0]);
   await sleep(7_000);
   // Like the script of release 0.3.0, this one does not open the file.
@@ -27,7 +29,7 @@ it('in its sandbox, raftwalld detects whether keepalived runs the script and rea
     ['s,/usr/bin/sh,/missing,', 'does not run the script'],
     ['s,/ready",/other",', 'the running keepalived does not read'],
   ] as const) {
-    await fw1.run(`${reloadWith(edit)}\nsleep 1\nmv ${FILE}.kept ${FILE}`);
+    await fw1.run(`${reloadWith(edit)}\nsleep 1\n${RESTORE}`);
     await status().toContain(message);
     await fw1.run('raftwall keepalived-update --yes');
     await status().not.toContain('track-file-unused');
