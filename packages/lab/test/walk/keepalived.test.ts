@@ -27,7 +27,7 @@ it('in its sandbox, raftwalld detects whether keepalived runs the script and rea
 
   for (const [edit, message] of [
     ['s,/usr/bin/sh,/missing,', 'does not run the script'],
-    ['s,/ready",/other",', 'the running keepalived does not read'],
+    ['/^ *file /s,/ready,/other,', 'the running keepalived does not read'],
   ] as const) {
     await fw1.run(`${reloadWith(edit)}\nsleep 1\n${RESTORE}`);
     await status().toContain(message);
