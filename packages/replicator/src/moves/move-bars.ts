@@ -2,6 +2,8 @@ import type { Clock } from '../ports.ts';
 
 /** Rules that a program changes all the time must not cost one failed move after the other. */
 const retryMs = 600_000;
+/** VRRP has carried out a failback by `max`. The other members have received a report within `notice`. */
+const failbackMs = { max: 20_000, notice: 1_000 } as const;
 
 /** What keeps automatic moves away from this firewall. The role machine reads it, and the guard of moves sets it. */
 export class MoveBars {
@@ -12,6 +14,8 @@ export class MoveBars {
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** By traffic group: the epoch that a failback may end. */
   readonly #failbacks = new Map<string, number>();
+  /** By traffic group. */
+  readonly #failbackUntilMs = new Map<string, number>();
   readonly #reclaimed = new Set<string>();
   #hasChanged = false;
   #retryAtMs = 0;
@@ -57,9 +61,21 @@ export class MoveBars {
     return this.#failbacks.get(group) === epoch;
   }
 
+  /** A failback to this firewall is under way, or has only just ended. */
+  get isFailingBack(): boolean {
+    const nowMs = this.#clock.nowMs();
+    return [...this.#failbackUntilMs.values()].some((untilMs) => nowMs < untilMs);
+  }
+
   /** @param epoch null to take it back */
   allowFailback(group: string, epoch: number | null): void {
-    if (epoch === null) this.#failbacks.delete(group);
-    else this.#failbacks.set(group, epoch);
+    const nowMs = this.#clock.nowMs();
+    if (epoch !== null) {
+      this.#failbacks.set(group, epoch);
+      this.#failbackUntilMs.set(group, nowMs + failbackMs.max);
+    } else if (this.#failbacks.delete(group)) {
+      const untilMs = Math.min(this.#failbackUntilMs.get(group)!, nowMs + failbackMs.notice);
+      this.#failbackUntilMs.set(group, untilMs);
+    }
   }
 }

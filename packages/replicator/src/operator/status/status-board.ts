@@ -18,6 +18,7 @@ import { emptyMemory, healthOf, judge } from '../../health/judge/judge.ts';
 import { problem } from '../../health/registry/problems.ts';
 import { decodeReport, encodeReport, lossyModesOf, type Report } from '../../health/report.ts';
 import { isWitness } from '../../log/cluster-state.ts';
+import type { MoveBars } from '../../moves/move-bars.ts';
 import type { VrrpMode } from '../../options.ts';
 import { mergedStatus, type PathStatus } from '../../path-checks/findings.ts';
 import type { ConsensusMember, ConsensusStatus } from '../../ports.ts';
@@ -42,6 +43,7 @@ export interface Comparison {
 /** What the health depends on outside the replicator. */
 export interface HealthSources {
   readonly comparison?: Comparison;
+  readonly moveBars?: Pick<MoveBars, 'isFailingBack'>;
   /** The previous run of the daemon was killed or has failed, so this start is not planned. */
   readonly followsCrash?: boolean;
   sharedState?(): Pick<NodeStatus, 'settings' | 'sets' | 'joinFailure'>;
@@ -298,6 +300,8 @@ export class StatusBoard {
       const text = `The table of ${node} differs from that of ${kernel.tableDifference.node}.`;
       problems.push(problem('tables-differ', node, text));
     }
+    const isMember = members.some(({ id }) => id === node);
+    const isFailingBack = this.#sources.moveBars?.isFailingBack;
     const maintenanceSeconds = Math.ceil(this.maintenance.remainingMs(node, nowMs) / 1_000);
     return {
       version,
@@ -307,10 +311,10 @@ export class StatusBoard {
       notReady: side.notReady,
       ...(side.hasStaleRival && { hasStaleRival: true }),
       ...(!side.witness && !policyOf(this.#mode).electsWithoutQuorum && { movesByQuorum: true }),
-      plans: this.plans.current(
-        members.some(({ id }) => id === node),
-        nowMs,
-      ),
+      plans: [
+        ...this.plans.current(isMember, nowMs),
+        ...(isFailingBack ? ['transfer' as const] : []),
+      ],
       ...(maintenanceSeconds > 0 && { maintenanceSeconds }),
       ...(this.#node.parts.firewall?.proof.answers.isKernelLate && { isKernelLate: true }),
       vrrp: Object.fromEntries(states.map(({ name, state }) => [name, state])),
