@@ -40,6 +40,8 @@ export function up(options: UpOptions): Run {
     const site = await inspectSite(options);
     const isBlank = !hasRaftLog(site.machine.dataDir);
     const blank = isBlank ? await unlessJoined(site.config, planBlank(site, options)) : null;
+    const hasJustJoined = blank === null && (isBlank || options.whenJoined === true);
+    if (hasJustJoined && !options.dryRun) await setPriorities(site, run);
     if (blank !== null) await setUpBlank(blank, run);
     else await updateMember(isBlank ? await inspectSite(options) : site, run);
     return EXIT.done;
@@ -98,10 +100,15 @@ function stepsWithoutServices({ config, machine }: Site): readonly string[] {
   ];
 }
 
+/** The unit sets the priorities of the threads at a reload. It could not at the start, because a node that waits lacks those threads. */
+async function setPriorities({ config, services }: Site, { report }: Up): Promise<void> {
+  if (await awaitCluster(config, joinMs, report)) await services?.run('reload', 'raftwalld');
+}
+
 /** The operator has confirmed these steps before the join. */
 async function finishJoin(done: readonly string[], run: Up): Promise<void> {
   const site = await inspectSite(run.options);
-  await awaitCluster(site.config, joinMs, run.report);
+  await setPriorities(site, run);
   const shown = await planMember(site);
   const boot = await bootRulesActions(site);
   const actions = [...done, ...boot.map(({ text }) => text), ...(await serviceSteps(site, shown))];

@@ -76,7 +76,13 @@ describe('the systemd unit', () => {
 
   it('reloads by SIGHUP, after a check of the same file', () => {
     const check = unit.one('ExecStart').replace(' ', ' --check ');
-    expect(unit.all('ExecReload')).toEqual([check, '/bin/kill -HUP $MAINPID']);
+    expect(unit.all('ExecReload').slice(0, 2)).toEqual([check, '/bin/kill -HUP $MAINPID']);
+  });
+
+  it('gives the threads the same priorities after a reload as after a start', () => {
+    const afterStart = unit.all('ExecStartPost').filter((it) => it.includes('renice'));
+    const reset = expect.stringContaining(`renice --priority ${unit.one('Nice')} `);
+    expect(unit.all('ExecReload').slice(2)).toEqual([reset, ...afterStart]);
   });
 
   it('does not restart what a restart does not mend', () => {
