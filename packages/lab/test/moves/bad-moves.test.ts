@@ -95,9 +95,12 @@ it.for(faults)('a forced move stays, and the verdict is unsafe, if %s', ([, faul
     ]);
     // The remedy.
     await target.raftwall.command(['drain']);
+    const problems = async () => JSON.stringify((await master.raftwall.status()).health.problems);
+    await expect.poll(problems, { timeout: 5_000 }).toContain('drained by');
     await fault.end(cluster, target);
     await target.raftwall.command(['undrain']);
     await sessions.assertSurvival(30_000);
+    await expect.poll(problems, { timeout: 5_000 }).not.toContain('drained by');
     await expectDrill(master, 'passed');
     await rolesOf(cluster);
   }),
