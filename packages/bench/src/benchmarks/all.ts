@@ -1,5 +1,6 @@
 import type { Benchmark } from '../benchmark.ts';
 import { burst } from './burst.ts';
+import { capacity } from './capacity.ts';
 import { connect, crash } from './connect.ts';
 import { cpu } from './cpu.ts';
 import { delay } from './delay.ts';
@@ -24,6 +25,7 @@ import { wrk } from './wrk.ts';
 
 /** In the order of the page. The name `all` runs these. */
 export const benchmarks: readonly Benchmark[] = [
+  capacity,
   packets,
   mix,
   idle,

@@ -1,7 +1,7 @@
 import { type Firewall, waitFor } from '@raftwall/lab';
 import { type Benchmark, isRaftwall, type Row, type Sample, type Side } from '../benchmark.ts';
 import { type Lab, type LabOptions, namespaceOf } from '../lab/lab.ts';
-import { type PacketSource, preferSource, usePacketLab } from '../lab/packet-lab.ts';
+import { type PacketSource, preferSource, shortTimeWait, usePacketLab } from '../lab/packet-lab.ts';
 import { dumpFlows } from '../load/flow-set.ts';
 import { type PacketLoad, scripts } from '../load/packet-plan.ts';
 import { figure } from '../report/page.ts';
@@ -9,10 +9,6 @@ import { figure } from '../report/page.ts';
 /** @returns the number of flows */
 type Send = (loads: readonly PacketLoad[], seconds: number) => Promise<number>;
 
-const shortTimeWait = {
-  'net.netfilter.nf_conntrack_events': 1,
-  'net.netfilter.nf_conntrack_tcp_timeout_time_wait': 1,
-};
 const rates = [500, 5_000];
 const rowsOf = (rate: number): Row[] => [
   { key: `active@${rate}`, title: `${figure(rate)} flows/s: active node, µs per flow` },

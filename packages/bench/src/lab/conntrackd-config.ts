@@ -35,7 +35,7 @@ export function conntrackdConfig(setting: ConntrackdSetting): string {
     '  Syslog off',
     `  LockFile ${directory}/conntrackd.lock`,
     '  UNIX {',
-    `    Path ${directory}/conntrackd.ctl`,
+    `    Path ${controlSocket(directory)}`,
     '  }',
     '  NetlinkBufferSize 67108864',
     '  NetlinkBufferSizeMaxGrowth 134217728',
@@ -52,6 +52,10 @@ export function conntrackdConfig(setting: ConntrackdSetting): string {
     '  }',
     '}',
   ]);
+}
+
+export function controlSocket(directory: string): string {
+  return `${directory}/conntrackd.ctl`;
 }
 
 function channel({ address, peer }: ConntrackdSetting): readonly string[] {

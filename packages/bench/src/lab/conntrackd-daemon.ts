@@ -7,19 +7,21 @@ import {
   type Namespace,
   waitFor,
 } from '@raftwall/lab';
-import { type ConntrackdSetting, conntrackdConfig } from './conntrackd-config.ts';
+import { type ConntrackdSetting, conntrackdConfig, controlSocket } from './conntrackd-config.ts';
 
 /** It lists or commits a million flows in that time. */
 const commandMsMax = 120_000;
 
 /** The real conntrackd, in the foreground inside a firewall. */
 export class ConntrackdDaemon {
+  readonly controlSocket: string;
   readonly #namespace: Namespace;
   readonly #configFile: string;
   readonly #process: ManagedProcess;
 
   constructor(namespace: Namespace, setting: ConntrackdSetting) {
     mkdirSync(setting.directory, { recursive: true });
+    this.controlSocket = controlSocket(setting.directory);
     this.#namespace = namespace;
     this.#configFile = join(setting.directory, 'conntrackd.conf');
     writeFileSync(this.#configFile, conntrackdConfig(setting));

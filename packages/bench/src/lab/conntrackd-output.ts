@@ -13,3 +13,10 @@ export function parseCache(text: string): FlowSet {
   }
   return found;
 }
+
+/** How many entries the external cache has created since the start, by `conntrackd -s`. @throws {Error} If the text lacks that. */
+export function parseCreated(statistics: string): number {
+  const found = /^cache external:.*?connections created:\s*(\d+)/ms.exec(statistics);
+  if (found === null) throw new Error(`conntrackd reports no external cache:\n${statistics}`);
+  return Number(found[1]);
+}

@@ -111,6 +111,11 @@ export class Lab {
     return [this.active, ...this.standbys].filter((it) => it.powered);
   }
 
+  /** Only for the sides `conntrackd` and `cache`. */
+  conntrackdOf(firewall: Firewall): ConntrackdDaemon {
+    return this.#conntrackds.get(firewall)!;
+  }
+
   /** Measures the daemons' CPU during `work`, and serves `--threads` and `--profile`. */
   async observe<Value>(label: string, work: () => Promise<Value>): Promise<Observed<Value>> {
     const { pids } = this;
@@ -146,7 +151,7 @@ export class Lab {
   replicated(): Promise<FlowSet[]> {
     const read = async (standby: Firewall): Promise<FlowSet> =>
       this.#side === 'cache'
-        ? parseCache(await this.#conntrackds.get(standby)!.command(['-e', 'ct']))
+        ? parseCache(await this.conntrackdOf(standby).command(['-e', 'ct']))
         : repliedFlows(namespaceOf(standby));
     return Promise.all(this.standbys.map(read));
   }
@@ -159,8 +164,7 @@ export class Lab {
 
   /** After a failover, waits until the daemons have written all their flows to the kernels. */
   async finishFailover(): Promise<void> {
-    if (this.#side === 'cache')
-      await this.#conntrackds.get(this.standbys[0]!)!.command(['-c', 'ct']);
+    if (this.#side === 'cache') await this.conntrackdOf(this.standbys[0]!).command(['-c', 'ct']);
     if (!isRaftwall(this.#side)) return;
     await this.cluster.waitActive();
     await waitFor('the remaining firewalls are in sync', async () => {

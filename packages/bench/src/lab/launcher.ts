@@ -33,6 +33,11 @@ export function setRealTime(pid: number, priority: number): void {
   execFileSync('chrt', ['--all-tasks', '--rr', '--pid', String(priority), String(pid)]);
 }
 
+/** Takes a process out of real time. */
+export function setNormalPolicy(pid: number): void {
+  execFileSync('chrt', ['--all-tasks', '--other', '--pid', '0', String(pid)]);
+}
+
 /** Gives a running process the priority of raftwalld's data thread. */
 export function prefer(pid: number): void {
   for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), unitNice());

@@ -7,6 +7,11 @@ import { prefer, setRealTime } from './launcher.ts';
 
 export type PacketSource = AskedProcess<PacketRequest, PacketAnswer>;
 
+export const shortTimeWait = {
+  'net.netfilter.nf_conntrack_events': 1,
+  'net.netfilter.nf_conntrack_tcp_timeout_time_wait': 1,
+} as const;
+
 const extra = [
   `-A FORWARD -i ${sides.clients.device} -m state --state NEW,ESTABLISHED -j ACCEPT`,
   `-A FORWARD -i ${sides.servers.device} -m state --state ESTABLISHED -j ACCEPT`,

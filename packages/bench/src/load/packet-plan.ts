@@ -20,10 +20,41 @@ export interface BurstRequest extends Loads {
   readonly memberDevice: string;
 }
 
-export type PacketRequest = RunRequest | BurstRequest;
+/** Like `run`, with sessions beside the connections. Long connections that are still open close during later steps. */
+export interface StepRequest {
+  readonly kind: 'step';
+  readonly lifetime: Lifetime;
+  readonly connectionsPerSecond: number;
+  readonly sessionsPerSecond: number;
+  readonly seconds: number;
+}
+
+/** 80 ms, or 1 to 10 s. */
+export type Lifetime = 'short' | 'long';
+
+/** A session of a step. Its times are those of `monotonicMs`. */
+export interface SentSession {
+  readonly flow: number;
+  /** Its SYN's place among all that this source has sent, from 1. */
+  readonly place: number;
+  readonly synMs: number;
+  synAckMs: number;
+}
+
+export interface SentStep {
+  readonly sessions: readonly SentSession[];
+  /** Connections, without the sessions. */
+  readonly opened: number;
+  readonly closed: number;
+  /** How far the last packet was behind its schedule. */
+  readonly lateMs: number;
+}
+
+export type PacketRequest = RunRequest | BurstRequest | StepRequest;
 
 export type PacketAnswer =
   | { readonly kind: 'run'; readonly flows: number }
+  | ({ readonly kind: 'step' } & SentStep)
   | {
       readonly kind: 'burst';
       readonly elapsedMs: number;
@@ -46,6 +77,9 @@ export const sides = {
   clients: { device: 'bench0', prefix: '198.18.0.0/16' },
   servers: { device: 'bench1', prefix: '198.19.0.0/16' },
 } as const;
+
+/** Sessions have their servers in the upper half of the network, so that a socket filter can tell them from other flows. */
+export const sessionServersOffset = 0x8000;
 
 const [fin, syn, ack] = [0x01, 0x02, 0x10];
 const handshake: readonly Step[] = [
@@ -70,6 +104,12 @@ export const scripts = {
   session: { port: 22, steps: handshake },
   dns: { port: 53, steps: query },
 } as const;
+
+/** A long connection has the handshake of a short one, and these packets at the end of its life. */
+export const lateClose: readonly Step[] = close.map((it) => ({
+  ...it,
+  atMs: it.atMs - close[0]!.atMs,
+}));
 
 const [clientHosts, clientPorts, firstClientPort] = [251, 50_000, 10_000];
 

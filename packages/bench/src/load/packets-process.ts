@@ -1,75 +1,104 @@
 /** Runs in a firewall's namespace, and writes both directions of each flow to its tun devices. Sockets would cost more than the daemons do. */
-import { writeSync } from 'node:fs';
+import { monotonicMs, sleepSync } from './clock.ts';
 import { attach, setDown } from './devices.ts';
+import { LongConnections } from './long-connections.ts';
 import {
   arrivals,
   type BurstRequest,
-  clientHostOf,
-  clientPortOf,
+  lateClose,
   type PacketAnswer,
   type PacketRequest,
   type RunRequest,
+  type SentSession,
   type Step,
+  type StepRequest,
   scripts,
   sides,
 } from './packet-plan.ts';
+import { packetWriter } from './packet-writer.ts';
+
+/** Flows that have the same packets, in the order of their times. */
+interface Series {
+  readonly flows: readonly number[];
+  readonly timesMs: readonly number[];
+  readonly port: number;
+  readonly steps: readonly Step[];
+}
 
 /** A burst arrives in batches, as from a network card that coalesces its interrupts. */
 const burstTickMs = 1;
-const natAddress = wordOf(process.argv[2]!);
-const [clients, servers] = [sides.clients, sides.servers].map(({ device, prefix }) => ({
-  fd: attach(device),
-  network: wordOf(prefix),
-}));
-const packet = Buffer.alloc(40);
-const sleeper = new Int32Array(new SharedArrayBuffer(4));
+const send = packetWriter(
+  { clients: attach(sides.clients.device), servers: attach(sides.servers.device) },
+  process.argv[2]!,
+);
+const longConnections = new LongConnections();
 let flows = 0;
 
-function wordOf(address: string): number {
-  return Buffer.from(address.split(/[./]/).map(Number)).readUInt32BE();
+function newSeries(kind: keyof typeof scripts, perSecond: number, seconds: number): Series {
+  const timesMs = arrivals(perSecond, seconds);
+  return { ...scripts[kind], timesMs, flows: timesMs.map(() => flows++) };
 }
 
-/** No two flows have the same client port and server, so SNAT keeps the port. Only the IP header has a checksum. */
-function send(flow: number, serverPort: number, step: Step): void {
-  const { isReply, flags, sequence = 0, acknowledged = 0 } = step;
-  const [client, clientPort] = [clients!.network + clientHostOf(flow), clientPortOf(flow)];
-  const server = servers!.network + 1 + (flow % 4_093);
-  packet.fill(0);
-  packet.writeUInt32BE(0x45000000 + packet.length, 0);
-  packet.set([64, flags === undefined ? 17 : 6], 8);
-  packet.writeUInt32BE(isReply ? server : client, 12);
-  packet.writeUInt32BE(isReply ? natAddress : server, 16);
-  packet.writeUInt16BE(isReply ? serverPort : clientPort, 20);
-  packet.writeUInt16BE(isReply ? clientPort : serverPort, 22);
-  if (flags === undefined) packet.writeUInt16BE(packet.length - 20, 24);
-  else {
-    packet.writeUInt32BE(sequence, 24);
-    packet.writeUInt32BE(acknowledged, 28);
-    packet.set([0x50, flags, 0xff, 0xff], 32);
-  }
-  let sum = 0;
-  for (let at = 0; at < 20; at += 2) sum += packet.readUInt16BE(at);
-  packet.writeUInt16BE(0xffff - (sum % 0xffff), 10);
-  writeSync((isReply ? servers : clients)!.fd, packet);
-}
-
-/** Timers would gather the packets into ticks of a millisecond, which hides the cost of wake-ups. */
-function run({ loads, seconds }: RunRequest): PacketAnswer {
-  const before = flows;
-  const cursors = loads.flatMap(({ kind, perSecond }) => {
-    const [timesMs, first, { port, steps }] = [arrivals(perSecond, seconds), flows, scripts[kind]];
-    flows += timesMs.length;
-    return steps.map((step) => ({ timesMs, first, port, step, at: 0 }));
-  });
+/**
+ * Timers would gather the packets into ticks of a millisecond, which hides the cost of wake-ups.
+ *
+ * @returns how far the last packet was behind its schedule, in milliseconds
+ */
+function play(all: readonly Series[], emit: typeof send): number {
+  const cursors = all.flatMap(({ flows, timesMs, port, steps }) =>
+    steps.map((step) => ({ flows, timesMs, port, step, at: 0 })),
+  );
   const dueMs = ({ timesMs, at, step }: (typeof cursors)[number]): number =>
     (timesMs[at] ?? Infinity) + step.atMs;
-  for (const startMs = performance.now(); ; ) {
+  for (let startMs = performance.now(), lateMs = 0; ; ) {
     const next = cursors.reduce((best, it) => (dueMs(it) < dueMs(best) ? it : best));
     const waitMs = startMs + dueMs(next) - performance.now();
-    if (waitMs === Infinity) return { kind: 'run', flows: flows - before };
-    if (waitMs > 0) Atomics.wait(sleeper, 0, 0, waitMs);
-    send(next.first + next.at++, next.port, next.step);
+    if (waitMs === Infinity) return lateMs;
+    lateMs = Math.max(0, -waitMs);
+    sleepSync(waitMs);
+    emit(next.flows[next.at++]!, next.port, next.step);
   }
+}
+
+function run({ loads, seconds }: RunRequest): PacketAnswer {
+  const before = flows;
+  play(
+    loads.map(({ kind, perSecond }) => newSeries(kind, perSecond, seconds)),
+    send,
+  );
+  return { kind: 'run', flows: flows - before };
+}
+
+function timedStep(request: StepRequest): PacketAnswer {
+  const { lifetime, connectionsPerSecond, sessionsPerSecond, seconds } = request;
+  const { port: sessionPort, steps: handshake } = scripts.session;
+  const [syn, synAck] = handshake;
+  let place = flows;
+  const opening = newSeries('short', connectionsPerSecond, seconds);
+  const closing = lifetime === 'long' ? longConnections.advance(opening, 1_000 * seconds) : null;
+  const connections =
+    closing === null
+      ? [opening]
+      : [
+          { ...opening, steps: handshake },
+          { ...opening, ...closing, steps: lateClose },
+        ];
+  const sessions = new Map<number, SentSession>();
+  const all = [...connections, newSeries('session', sessionsPerSecond, seconds)];
+  const lateMs = play(all, (flow, port, step) => {
+    if (step === syn) place += 1;
+    if (port === sessionPort && step === syn)
+      sessions.set(flow, { flow, place, synMs: monotonicMs(), synAckMs: 0 });
+    if (port === sessionPort && step === synAck) sessions.get(flow)!.synAckMs = monotonicMs();
+    send(flow, port, step);
+  });
+  return {
+    kind: 'step',
+    sessions: [...sessions.values()],
+    opened: opening.flows.length,
+    closed: (closing ?? opening).flows.length,
+    lateMs,
+  };
 }
 
 /** Ends on time, even if packets are overdue. */
@@ -83,8 +112,7 @@ function burst({ loads, seconds, memberDevice }: BurstRequest): PacketAnswer {
   const nowMs = (): number => performance.now() - startMs;
   let lateMsMax = 0;
   for (let dueMs = 0; nowMs() < 1_000 * seconds; dueMs += burstTickMs) {
-    const waitMs = dueMs - nowMs();
-    if (waitMs > 0) Atomics.wait(sleeper, 0, 0, waitMs);
+    sleepSync(dueMs - nowMs());
     for (const cursor of cursors) {
       const last = ((dueMs - cursor.step.atMs) * cursor.perSecond) / 1_000;
       for (; cursor.sent <= last; cursor.sent += 1) send(cursor.sent, cursor.port, cursor.step);
@@ -98,6 +126,7 @@ function burst({ loads, seconds, memberDevice }: BurstRequest): PacketAnswer {
 }
 
 process.on('message', (request: PacketRequest) => {
-  process.send!(request.kind === 'run' ? run(request) : burst(request));
+  if (request.kind === 'step') process.send!(timedStep(request));
+  else process.send!(request.kind === 'run' ? run(request) : burst(request));
 });
 process.on('disconnect', () => process.exit());
