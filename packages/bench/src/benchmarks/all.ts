@@ -13,6 +13,7 @@ import { mix, packets } from './packets.ts';
 import { paths } from './paths.ts';
 import { pause } from './pause.ts';
 import { rate } from './rate.ts';
+import { recovery } from './recovery.ts';
 import { restore } from './restore.ts';
 import { routed } from './routed.ts';
 import { rules } from './rules.ts';
@@ -26,6 +27,7 @@ import { wrk } from './wrk.ts';
 /** In the order of the page. The name `all` runs these. */
 export const benchmarks: readonly Benchmark[] = [
   capacity,
+  recovery,
   packets,
   mix,
   idle,

@@ -1,12 +1,10 @@
-import type { Firewall } from '@raftwall/lab';
-import { type ConntrackEntry, ConntrackStatus } from '@raftwall/netlink';
+import { ConntrackStatus } from '@raftwall/netlink';
 import type { Benchmark, Options, Sample, Side } from '../benchmark.ts';
-import { type Lab, namespaceOf } from '../lab/lab.ts';
-import { type PacketSource, preferSource, usePacketLab } from '../lab/packet-lab.ts';
+import type { Lab } from '../lab/lab.ts';
+import { flowsOf, type PacketSource, preferSource, usePacketLab } from '../lab/packet-lab.ts';
 import { type Loss, lossOf } from '../load/burst-loss.ts';
-import { dumpFlows, type FlowSet } from '../load/flow-set.ts';
 import { burstRates, findOverload, transitMsMax } from '../load/overload-search.ts';
-import { flowOf, type PacketLoad, scripts } from '../load/packet-plan.ts';
+import type { PacketLoad } from '../load/packet-plan.ts';
 import { figure } from '../report/page.ts';
 import { reported } from '../run.ts';
 
@@ -82,8 +80,8 @@ async function measure(lab: Lab, source: PacketSource, options: Options): Promis
     lossOf({
       load,
       elapsedMs: value.elapsedMs,
-      opened: await flowsOf(lab.active, load, whenOpen),
-      standbys: await Promise.all(lab.standbys.map((it) => flowsOf(it, load, whenCopied))),
+      opened: await flowsOf(lab.active, load.kind, whenOpen),
+      standbys: await Promise.all(lab.standbys.map((it) => flowsOf(it, load.kind, whenCopied))),
     });
   // A standby can forward UDP with an unreplied entry, and TCP with one in SYN_RECV.
   const udp = await loss(queries, ConntrackStatus.seenReply, 0);
@@ -104,13 +102,4 @@ async function measure(lab: Lab, source: PacketSource, options: Options): Promis
     activeCpu: percentOfCore(activeUs),
     standbyCpu: percentOfCore(standbyUs),
   };
-}
-
-/** The flows of a load that have these status bits. */
-function flowsOf(firewall: Firewall, { kind }: PacketLoad, bits: number): Promise<FlowSet> {
-  const matches = ({ originalL4, status }: ConntrackEntry): boolean =>
-    (originalL4 & 0xffff) === scripts[kind].port && (status & bits) === bits;
-  return dumpFlows(namespaceOf(firewall), (it) =>
-    matches(it) ? flowOf(it.originalSource[3]!, it.originalL4 >>> 16) : -1,
-  );
 }

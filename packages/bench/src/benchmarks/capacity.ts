@@ -1,9 +1,8 @@
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { periodMs } from '../lab/cpu-quota.ts';
 import { expiryIntervalMs } from '../lab/expiry.ts';
-import { type Load, QuotaLab, sessionsPerSecond } from '../lab/quota-lab.ts';
+import { backlogMsMax, type Load, QuotaLab, sessionsPerSecond } from '../lab/quota-lab.ts';
 import {
-  type Capacity,
   delayMsMax,
   findCapacity,
   resolution,
@@ -54,7 +53,7 @@ If the source was late in the lowest failed step, or the quota stopped no daemon
 async function search(lab: QuotaLab, { cases, seconds = stepSeconds }: Options): Promise<Sample> {
   const sample: Sample = {};
   const find = async (lifetime: Lifetime, first: number, growth: number): Promise<void> => {
-    const found: Capacity = await findCapacity(first, growth, (rate) =>
+    const found = await findCapacity(first, growth, (rate) =>
       step(lab, { lifetime, rate, seconds }),
     );
     sample[lifetime] = found.rate;
@@ -62,7 +61,9 @@ async function search(lab: QuotaLab, { cases, seconds = stepSeconds }: Options):
   };
   if (cases.includes('short')) {
     const { p50Ms, p99Ms } = await step(lab, delayLoad);
-    Object.assign(sample, { p50: p50Ms, p99: p99Ms });
+    // JSON has no infinity.
+    sample['p50'] = Math.min(p50Ms, backlogMsMax);
+    sample['p99'] = Math.min(p99Ms, backlogMsMax);
     await find('short', firstRate, 1.7);
   }
   if (cases.includes('long')) {
@@ -94,7 +95,7 @@ async function step(lab: QuotaLab, load: Load): Promise<Verdict> {
   const { limit, p50Ms, p99Ms, maxMs } = verdict;
   const ms = (it: number): string => figure(it) || 'never';
   const parts = [
-    limit === null ? `holds with ${figure(verdict.rate)}` : `fails at the ${limit}`,
+    limit === null ? `holds with ${figure(verdict.rate)}` : `fails, limited by the ${limit}`,
     `p50 ${ms(p50Ms)}, p99 ${ms(p99Ms)}, max ${ms(maxMs)} ms`,
     `throttled ${measured.throttledMs.map(ms).join(' / ')} ms`,
     `source ${ms(measured.lateMs)} ms late`,

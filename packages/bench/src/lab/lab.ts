@@ -214,7 +214,7 @@ export class Lab {
   }
 }
 
-/** Path of a firewall's network namespace. */
-export function namespaceOf({ namespace }: Firewall): string {
+/** Path of a machine's network namespace. */
+export function namespaceOf({ namespace }: Pick<Firewall, 'namespace'>): string {
   return `/run/netns/${namespace.name}`;
 }

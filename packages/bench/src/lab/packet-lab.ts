@@ -1,8 +1,17 @@
 import { type Firewall, plan } from '@raftwall/lab';
+import type { ConntrackEntry } from '@raftwall/netlink';
 import { isRaftwall, type Side } from '../benchmark.ts';
 import { AskedProcess } from '../load/asked-process.ts';
-import { type PacketAnswer, type PacketRequest, sides } from '../load/packet-plan.ts';
-import { Lab, type LabOptions } from './lab.ts';
+import { dumpFlows, type FlowSet } from '../load/flow-set.ts';
+import {
+  flowOf,
+  type PacketAnswer,
+  type PacketLoad,
+  type PacketRequest,
+  scripts,
+  sides,
+} from '../load/packet-plan.ts';
+import { Lab, type LabOptions, namespaceOf } from './lab.ts';
 import { prefer, setRealTime } from './launcher.ts';
 
 export type PacketSource = AskedProcess<PacketRequest, PacketAnswer>;
@@ -46,6 +55,19 @@ export function preferSource(source: PacketSource, lab: Lab, side: Side): void {
   if (!isRaftwall(side)) for (const pid of lab.pids) setRealTime(pid, 98);
   setRealTime(source.pid, 99);
   for (const pid of lab.cluster.firewalls.flatMap((it) => it.keepalived.pids)) prefer(pid);
+}
+
+/** The flows of this kind that have these status bits. */
+export function flowsOf(
+  firewall: Firewall,
+  kind: PacketLoad['kind'],
+  bits: number,
+): Promise<FlowSet> {
+  const matches = ({ originalL4, status }: ConntrackEntry): boolean =>
+    (originalL4 & 0xffff) === scripts[kind].port && (status & bits) === bits;
+  return dumpFlows(namespaceOf(firewall), (it) =>
+    matches(it) ? flowOf(it.originalSource[3]!, it.originalL4 >>> 16) : -1,
+  );
 }
 
 /** A tun device without a process has no carrier, which is a failed port to the path checks. An empty bridge has one. */

@@ -21,7 +21,7 @@ export const sessionsPerSecond = 400;
 const coreShare = 1 / 3;
 const warmUpRate = 4_000;
 /** Sessions that take longer have an infinite delay. */
-const backlogMsMax = 10_000;
+export const backlogMsMax = 10_000;
 
 /** A pair whose daemons have a third of a core each. */
 export class QuotaLab {

@@ -1,4 +1,3 @@
-import { quantile } from '../report/statistics.ts';
 import type { SentStep } from './packet-plan.ts';
 
 export const delayMsMax = 200;
@@ -36,7 +35,8 @@ export interface Capacity {
 
 export function verdictOf(step: MeasuredStep): Verdict {
   const sorted = [...step.delaysMs].sort((left, right) => left - right);
-  const [p50Ms, p99Ms, maxMs] = [quantile(sorted, 0.5), quantile(sorted, 0.99), sorted.at(-1)!];
+  const upTo = (share: number): number => sorted[Math.ceil(share * sorted.length) - 1]!;
+  const [p50Ms, p99Ms, maxMs] = [upTo(0.5), upTo(0.99), upTo(1)];
   const rate = (step.opened + step.closed) / 2 / step.seconds;
   return { limit: limitOf(step, p99Ms), rate, p50Ms, p99Ms, maxMs };
 }

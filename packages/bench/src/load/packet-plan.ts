@@ -105,6 +105,15 @@ export const scripts = {
   dns: { port: 53, steps: query },
 } as const;
 
+/** An ACK in each direction of an open session. */
+export const exchange: readonly Step[] = [false, true].map((isReply) => ({
+  atMs: 0,
+  isReply,
+  flags: ack,
+  sequence: 2,
+  acknowledged: 2,
+}));
+
 /** A long connection has the handshake of a short one, and these packets at the end of its life. */
 export const lateClose: readonly Step[] = close.map((it) => ({
   ...it,

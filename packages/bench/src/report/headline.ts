@@ -8,6 +8,26 @@ interface Headline {
 }
 
 const headlines: readonly Headline[] = [
+  {
+    name: 'capacity',
+    key: 'short',
+    title: 'Capacity with a third of a core: connections of 80 ms, a second',
+  },
+  {
+    name: 'capacity',
+    key: 'long',
+    title: 'Capacity with a third of a core: connections of 1 to 10 s, a second',
+  },
+  {
+    name: 'recovery',
+    key: 'all',
+    title: 'Time until 200,000 sessions pass again after a crash, ms',
+  },
+  {
+    name: 'capacity',
+    key: 'p99',
+    title: 'Replication delay with a third of a core at 1,000 flows/s, p99, ms',
+  },
   { name: 'pause', key: 'pause', title: 'Pause with fast failover, ms' },
   { name: 'delay', key: 'warmP50', title: 'Replication delay at 5,000 flows/s, ms' },
   { name: 'packets', key: 'active@500', title: 'CPU at 500 flows/s: active, µs per flow' },

@@ -19,8 +19,8 @@ interface Column {
   readonly cell: (row: Row) => string;
 }
 
-const introduction = `- raftwall runs on three firewalls, with TLS and the priorities of its systemd unit. The mode is \`async\` unless \`sync\` is named.
-- conntrackd runs FT-FW on two, unencrypted, with real-time priority and enlarged buffers. The column "conntrackd" has
+const introduction = `- raftwall runs on three firewalls unless a pair is named, with TLS and the priorities of its systemd unit. The mode is \`async\` unless \`sync\` is named.
+- conntrackd runs FT-FW on two, unencrypted, with enlarged buffers and by default with real-time priority. The column "conntrackd" has
   \`DisableExternalCache\`. With the "external cache", its default, flows reach the standby's kernel only at a failover.
 - A column with a version has that release of raftwall, on the same Node.js. The sides run in turns, and "ratio" is the median of raftwall / release over these pairs, or the ratio of the means.
 - Figures are medians unless a mean or a total is named, with raftwall's range in brackets. All firewalls and the load share one machine, so times include the wait for a core.

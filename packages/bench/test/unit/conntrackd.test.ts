@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { conntrackdConfig } from '../../src/lab/conntrackd-config.ts';
-import { parseCache } from '../../src/lab/conntrackd-output.ts';
+import { parseCache, parseCreated } from '../../src/lab/conntrackd-output.ts';
 
 const setting = {
   disableExternalCache: true,
@@ -35,5 +35,12 @@ describe('what conntrackd prints', () => {
     const found = parseCache(text);
     expect(found.size).toBe(1);
     expect(found.has(32_768 + 5)).toBe(true);
+  });
+
+  it('counts the created entries of the external cache, not of the internal one', () => {
+    const cache = (name: string, created: number): string =>
+      `cache ${name}:\ncurrent active connections:\t 1\nconnections created:\t\t ${created}\tfailed:\t 0\n\n`;
+    expect(parseCreated(cache('internal', 3) + cache('external', 70))).toBe(70);
+    expect(() => parseCreated(cache('internal', 3))).toThrow('no external cache');
   });
 });

@@ -110,6 +110,20 @@ describe("the README's figures", () => {
     expect(text.match(/\) \| .*/g)).toEqual(Array(3).fill(') | 1 | 2 | 3 |'));
   });
 
+  it('begin with capacity and recovery once those are measured, and keep the other rows', () => {
+    const runs = [{ short: 1, long: 2, all: 3, p99: 4 }];
+    const result = { machine: someMachine, runs: 1, samples: { raftwall: runs, cache: runs } };
+    const results = { ...readResults(), capacity: result, recovery: result };
+    const text = withHeadlines('<!-- figures -->\n<!-- /figures -->', benchmarks, results);
+    expect(text.match(/#.*/g)!.slice(0, 3)).toEqual([
+      '#capacity-with-a-third-of-a-core) | 1 | not measured | 1 |',
+      '#capacity-with-a-third-of-a-core) | 2 | not measured | 2 |',
+      '#recovery-after-a-crash) | 3 | not measured | 3 |',
+    ]);
+    expect(text).toContain('| [Memory at rest');
+    expect(pageOf(benchmarks, results)).toContain('| connections of 80 ms, a second | 1 |  | 1 |');
+  });
+
   it('follow a recorded run, and the other text stays', () => {
     const { directory, readme } = someCheckout();
     const samples = {
