@@ -1,25 +1,25 @@
-/** Which flows belong to replication (rule K1). */
+/** The replication filter, which decides which flows are replicated. */
 export interface DomainOptions {
   /** IP protocol numbers that are replicated. */
   readonly protocols: readonly number[];
-  /** Flows with an end in one of these prefixes stay local. */
+  /** A flow is not replicated if any of its addresses, before or after NAT, is in one of these prefixes. */
   readonly ignorePrefixes: readonly string[];
-  /** Flows whose original source or reply source is in one of these prefixes stay local. */
+  /** A flow is not replicated if its client or its server is in one of these prefixes. NAT addresses do not count. */
   readonly ignoreEndpoints?: readonly string[];
-  /** Only flows with an end in one of these prefixes are replicated; empty: all. */
+  /** Only flows that have an address in one of these prefixes are replicated. Empty means all. */
   readonly onlyPrefixes: readonly string[];
   /** Only flows in one of these conntrack zones, in either direction, are replicated; empty: all. */
   readonly zones: readonly number[];
-  /** Addresses that VRRP moves: nobody's own. */
+  /** The virtual IPs. They never count as one firewall's own address, so flows with NAT to them are replicated. */
   readonly virtualAddresses: readonly string[];
-  /** Where the members listen: the members' own links never belong to replication. */
+  /** The members' listen addresses. Flows that start or end there, such as Raft's own, are never replicated. */
   readonly peerAddresses: readonly string[];
 }
 
-/** When a flow is worth replicating (rule K4). */
+/** When a flow's replication starts: at its first reply, when it is ASSURED, or at its first packet. */
 export type Admit = 'replied' | 'assured' | 'all';
 
-/** What a delete by another program on the active node means (rule K16). */
+/** When another program deletes a flow on the active node: delete it everywhere, or put it back into the kernel. */
 type ForeignDeletesOption = 'replicate' | 'restore';
 
 /** A mark matches if it equals `value` in the bits of `mask`. */
@@ -39,7 +39,7 @@ export type ReplicationMode = 'async' | 'sync' | 'delayed' | 'none';
 
 export interface Replication {
   readonly mode: ReplicationMode;
-  /** Of the mode `delayed`. */
+  /** The delay, if the mode is `delayed`. */
   readonly afterMs: number;
 }
 
@@ -56,7 +56,7 @@ export interface FlowMatch {
 
 export interface ReplicationOptions {
   readonly default: ReplicationMode;
-  /** The delay of a default of `delayed`. */
+  /** The delay, if the default mode is `delayed`. */
   readonly afterMs: number;
   /** The first that matches wins. */
   readonly rules: readonly (Replication & { readonly match: FlowMatch })[];
@@ -80,31 +80,46 @@ export interface CaptureOptions {
   /** Flows are admitted with a mark that matches one of these; empty: with any. */
   readonly marks: readonly MarkMatch[];
   readonly foreignDeletes: ForeignDeletesOption;
-  /** Operations that end a window early: a batch is applied in one go on every node. */
+  /**
+   * Capture gathers changes for a short time, the window, and proposes them to Raft as one batch. A window ends early at this
+   * many changes, because applying a batch blocks the event loop of every node.
+   */
   readonly windowOperationsMax: number;
-  /** A batch leaves so many milliseconds behind the one before at the earliest: a round of the log costs the same for one flow. */
+  /** The least time between two batches while none is in flight. A commit costs the same for one flow as for many. */
   readonly windowMsMin: number;
-  /** Age of the oldest operation that ends a window while other batches are in flight, in milliseconds. */
+  /** While other batches are in flight, a window ends when its oldest change has this age. */
   readonly windowMsMax: number;
-  /** The least time between two batches while the standbys get early copies of new flows; `copiedWindowMs` when absent. */
+  /**
+   * The least time between two batches while the standbys get new flows directly, ahead of the log. It replaces both
+   * `copiedWindowMs` and `rareWindowMs` below.
+   */
   readonly copiedWindowMs?: number;
-  /** Batches proposed and not yet applied; beyond it capture goes on coalescing, and full windows wait in order. */
+  /** Limits the batches that are proposed but not yet applied. At the limit, changes keep merging, and full windows wait in order. */
   readonly batchesInFlightMax: number;
-  /** Flows with uncommitted operations; beyond it capture gives up its sequence and activates anew (rule A2). */
+  /** Limits the flows with uncommitted changes. Beyond it, capture discards them and starts again with a new activation and a resync. */
   readonly pendingFlowsMax: number;
-  /** Flows that wait for a look-up in the kernel because their events lack attributes. */
+  /** Limits the flows that wait to be read from the kernel because their events lack attributes. */
   readonly lookupsMax: number;
-  /** How long a DESTROY that a lost address may have caused is deferred (rule K6): at least three adverts of VRRP. */
+  /**
+   * The kernel deletes masqueraded flows when their VIP leaves. Such a delete is replicated only after this time, so that the
+   * next MASTER keeps the flow. It must cover three VRRP adverts.
+   */
   readonly destroyHoldMs: number;
-  /** Such DESTROYs deferred at a time. */
+  /** Limits the deletes that wait for `destroyHoldMs`. */
   readonly deferredDestroysMax: number;
-  /** Expectations of helpers that wait for their flows; beyond it new ones are left to the next comparison. */
+  /** Limits the conntrack expectations that wait to be proposed. Further ones are left to the next resync. */
   readonly expectationsMax: number;
 }
 
-/** A commit costs the same for one flow as for hundreds. A failover misses the closes and other changes of this time. */
+/**
+ * The time between two batches while the standbys get new flows directly. A longer time saves CPU, but a failover loses the
+ * closes and other changes of this time.
+ */
 export const copiedWindowMs = 100;
-/** The same while the standbys get those changes directly too. With the pause between two stamps, it stays below the 2 s of a restore. */
+/**
+ * The time between two batches while the standbys also get closes and marks directly. It is short enough for a session that is
+ * older than 2 s to be on disk at a power cut.
+ */
 export const rareWindowMs = 900;
 
 export const captureDefaults: CaptureOptions = {
@@ -124,29 +139,35 @@ export const captureDefaults: CaptureOptions = {
 };
 
 /**
- * Of the log in one turn of the loop, about one full window when compressed: the first burst meets code that is not compiled yet, and heartbeats
- * must get in between (rule V8).
+ * Bytes of the Raft log that are applied in one turn of the event loop, which is about one full compressed batch. The first
+ * burst runs before V8 has optimized the code, and must not delay Raft's heartbeats.
  */
 export const applyBytesMax = 16 * 1024;
 
 export interface ApplierOptions {
-  /** Whether this kernel is written at all; without it the node watches, and is never ready. */
+  /** False in a trial: the node writes no flow into its kernel, and is never ready. */
   readonly writesKernel: boolean;
-  /** Messages in one send to the kernel: each wakes the data thread and this one, and the thread is held for a microsecond or three a message. */
+  /** Limits the netlink messages of one batch. Each batch wakes two threads, and each message blocks the data thread for 1 to 3 µs. */
   readonly batchMessagesMax: number;
-  /** Batches on their way to the kernel at a time: a loop that is busy comes back to each of them late. */
+  /** Limits the batches that the kernel has not answered. Several are needed, because a busy event loop reads each answer late. */
   readonly batchesInFlightMax: number;
-  /** Bytes of waiting deletes; beyond it they are dropped and a reconcile is due. */
+  /** Limits the bytes of queued deletes. Beyond it they are dropped, and a resync finds them again. */
   readonly queueBytesMax: number;
-  /** Added to the remaining time of every flow that is not ESTABLISHED TCP, and the least timeout of a copy that is (rule K14). */
+  /**
+   * A standby sees no packets, so it extends the timeout of each copy by at least this time. An established TCP connection gets
+   * the kernel's timeout instead, but no less than this.
+   */
   readonly extensionSeconds: number;
   /** Timeout of ESTABLISHED TCP flows: the kernel's own (nf_conntrack_tcp_timeout_established). */
   readonly tcpEstablishedSeconds: number;
-  /** Timeout of other flows whose own is not known when their extension is ended: the kernel's own (nf_conntrack_udp_timeout_stream). */
+  /**
+   * The kernel's nf_conntrack_udp_timeout_stream. After a takeover, ASSURED UDP flows get at least this, as do other non-TCP
+   * flows whose remaining time is unknown.
+   */
   readonly udpStreamSeconds: number;
-  /** Least time that a flow gets when its extension is ended, unless it is closing: its newest touch may have been lost. */
+  /** The least timeout of an open flow after a takeover, because its last renewal may not have been replicated. */
   readonly rearmedSecondsMin: number;
-  /** Whether TCP windows that stand still are excused from the kernel's check, as those of injected flows are. */
+  /** Whether to set `be_liberal` on TCP entries whose packets now pass another firewall, so that their stale windows drop nothing. */
   readonly excusesWindows: boolean;
 }
 
@@ -162,11 +183,11 @@ export const applierDefaults: ApplierOptions = {
   excusesWindows: true,
 };
 
-/** How far this node fills its kernel (rule K15). */
+/** How far this node fills its kernel's conntrack table. */
 export interface RoomOptions {
-  /** Lowers the limit below nf_conntrack_max; null: that alone counts. */
+  /** A limit below nf_conntrack_max. With null, only nf_conntrack_max applies. */
   readonly entriesMax: number | null;
-  /** Part of the limit up to which flows are created: over it the kernel evicts others for each. */
+  /** The share of the limit up to which copies are created. A full kernel would evict another entry for each. */
   readonly createShare: number;
   /** The same for ASSURED flows, which the kernel itself never evicts. */
   readonly assuredShare: number;
@@ -179,7 +200,7 @@ export const roomDefaults: RoomOptions = {
 };
 
 export interface HooksOptions {
-  /** Pause between two looks at whether the kernel tracks and translates. */
+  /** Pause between two checks that the kernel's connection tracking and NAT are in use. */
   readonly intervalMs: number;
   /** A front end such as firewalld removes the rules before it loads the new ones. A MASTER waits this long for them. */
   readonly reloadMsMax: number;
@@ -194,25 +215,28 @@ export const hooksDefaults: HooksOptions = {
 };
 
 export interface ReconcilerOptions {
-  /** Pause between two background rounds, in milliseconds. */
+  /** Pause between two periodic resyncs, which compare the kernel with the replicated table. */
   readonly intervalMs: number;
-  /** The same on the active node, which must see a timeout renewed before it has run out elsewhere. */
+  /** The shorter pause of the active node. It must replicate a renewed timeout before the old one expires on the other nodes. */
   readonly activeIntervalMs: number;
-  /** On the active node a pause is so many times as long as the round before, between the two above: bounded CPU. */
+  /** To bound its CPU use, the active node pauses this many times as long as its last resync took, within the two intervals above. */
   readonly pausePerRound: number;
   /** The least pause between two periodic dumps of the whole kernel, for each entry; `fullPauseMsPerEntry` when absent. */
   readonly fullPauseMsPerEntry?: number;
-  /** Least pause behind a round that has left work to the next one; it is at least as long as that round. */
+  /** The least pause after a resync that has left work undone. The pause is also at least as long as that resync took. */
   readonly unfinishedIntervalMs: number;
-  /** A node that VRRP made MASTER for so long, without an activation, ends the extensions in its kernel (rule K14). */
+  /** A MASTER that has not become the active node within this time, as without a quorum, gives its copies normal timeouts anyway. */
   readonly rearmAfterMasterMs: number;
-  /** Flows not replicated yet whose end is remembered from dump to dump (rule K4); a power of two. */
+  /**
+   * How many unreplied flows have their expiry time remembered between dumps. A later expiry shows a further packet, which
+   * admits a one-way flow. It must be a power of two.
+   */
   readonly deadlinesRemembered: number;
-  /** How long a node must have been BACKUP and in sync before its kernel is cleaned (rule K10). */
+  /** How long a node must have been BACKUP and in sync before it deletes kernel entries that the replicated table lacks. */
   readonly cleanAfterBackupMs: number;
-  /** Flows that one round may find to be too many before it leaves the rest to the next; their keys take 20 to 50 bytes each. */
+  /** Limits the surplus flows that one resync deletes. Their keys take 20 to 50 bytes each. The next resync does the rest. */
   readonly deletesMax: number;
-  /** What a round takes of one turn of the loop, in milliseconds: events and peers are served in between. */
+  /** How long a resync may run in one turn of the event loop, before events and peers are served. */
   readonly sliceMs: number;
 }
 
@@ -233,29 +257,32 @@ export const reconcilerDefaults: ReconcilerOptions = {
 
 export const vrrpModes = ['follow', 'lead', 'strict'] as const;
 
-/** Who decides where the virtual address is: VRRP, the Raft leader, or only a leader with a live quorum. */
+/** What decides which firewall has the VIPs. `follow`: VRRP. `lead`: preferably the Raft leader. `strict`: only a leader with a quorum. */
 export type VrrpMode = (typeof vrrpModes)[number];
 
 export interface ActivityOptions {
-  /** The active node asks for leadership after so much activity (rule A5), and twice as late after each refusal. */
+  /** A node that has been active for this time asks to become the Raft leader. The wait doubles after each refusal. */
   readonly leadershipAfterMs: number;
   /** Pause between two heartbeats of the active node. A member that waits for one asks for it. */
   readonly aliveIntervalMs: number;
-  /** The leader releases the epoch of a holder that was out of contact for so long: an election timeout (rule A3). */
+  /** The leader ends the active role of a node that has been unreachable for this time, which is one election timeout. */
   readonly holderLostMs: number;
-  /** How long members are waited for that prepare for a planned move of the addresses. */
+  /** How long a planned move of the VIPs waits for the members to report that they are prepared. */
   readonly prepareMs: number;
-  /** How long members step back for a planned hand-over. */
+  /** How long the other members lower their VRRP priority, so that the target of a planned move wins the election. */
   readonly handoverMs: number;
-  /** In `strict` a leader may hold the address for so long after it sent heartbeats that a quorum answered (rule V8). */
+  /** In the mode `strict`, a leader may keep the VIPs for this time after it sent heartbeats that a quorum has answered. */
   readonly leaseMs: number;
-  /** In `strict` a leader that was deposed within its lease keeps its word for so long (rule V8). */
+  /**
+   * In the mode `strict`, a leader that has handed over keeps its track file at 1 for this time, until its successor can take
+   * the VIPs.
+   */
   readonly handoverGraceMs: number;
-  /** A node that leaves in order waits so long for another one to take over (rule V4). */
+  /** How long a drain or a graceful stop waits for another node to take over. */
   readonly leaveMs: number;
-  /** In `strict` it waits so long for what it captured to be in the log, before leadership goes (rule V4). */
+  /** In the mode `strict`, how long a drain or a stop waits for its captured changes to be committed before it transfers leadership. */
   readonly settleMs: number;
-  /** How long members in contact are waited for to name their kernels (rule K9). */
+  /** How long a node waits for the reachable members to report their kernel's boot, which shows whether any kernel still has the flows. */
   readonly rollCallMs: number;
   /** Pause before a proposal that failed is tried again. */
   readonly retryMs: number;
@@ -276,13 +303,13 @@ export const activityDefaults: ActivityOptions = {
 };
 
 export interface ReadinessOptions {
-  /** Without contact to a quorum for so long a node is not ready any more (rule V2), and activates anew later (rule V5). */
+  /** After this time without a quorum, a node is no longer ready. An active node then restarts its capture when the quorum returns. */
   readonly quorumLostMs: number;
-  /** A standby is not ready while a change of the table has been waiting for its kernel for so long (rule V2). */
+  /** A standby is not ready while a committed change has waited this long to be written into its kernel. */
   readonly lagMsMax: number;
   /** A node that is not ready for so long logs the reason. */
   readonly deadlineMs: number;
-  /** Pause between two signs of life of the daemon, by which keepalived knows that it runs (rule V3). */
+  /** Pause between two refreshes of the track file. keepalived's liveness script fails when they stop. */
   readonly signOfLifeMs: number;
 }
 
@@ -294,15 +321,15 @@ export const readinessDefaults: ReadinessOptions = {
 };
 
 export interface ChecksOptions {
-  /** Pause between two digests of the active node's table (rule T6). */
+  /** Pause between two digests of the active node's table, by which the other members detect that their tables differ. */
   readonly digestIntervalMs: number;
   /** How long a verification waits for members that do not answer. */
   readonly answerMs: number;
-  /** The same of a survey, whose answers take a member far less time. */
+  /** The same for a request for host facts, which a member answers much faster. */
   readonly surveyMs: number;
-  /** Differences that a verification finds are looked at once more after so long. */
+  /** A verification checks its differences again after this time, because they may be changes in flight. */
   readonly settleMs: number;
-  /** Differences that one member's answer names; all are counted. At most 4,000. */
+  /** Limits the differences that one member's answer lists. All are counted. At most 4,000. */
   readonly differencesMax: number;
   /** Flows of differing key ranges that are compared one by one; ranges beyond are only counted. */
   readonly listedFlowsMax: number;
@@ -317,36 +344,36 @@ export const checksDefaults: ChecksOptions = {
   listedFlowsMax: 20_000,
 };
 
-/** What moves as one between nodes (rule A6). */
+/** A traffic group: VIPs that move together, and their flows. */
 export interface GroupOptions {
   readonly name: string;
   /** Which flows belong to it; null for the only group, which has all. */
   readonly select: GroupSelector | null;
-  /** Addresses that move with it; without them the loss of any address is its own (rule K6). */
+  /** Its VIPs. If empty, the removal of any address from this firewall counts as the loss of one of them. */
   readonly virtualAddresses: readonly string[];
 }
 
-/** A flow is selected that is in one of these zones and has one of these prefixes in either tuple; an empty list selects every one. */
+/** Selects the flows that are in one of these zones, and have an address in one of these prefixes. An empty list matches all. */
 interface GroupSelector {
   readonly zones: readonly number[];
   readonly prefixes: readonly string[];
 }
 
-/** What every node is told; sections have their defaults beside their types. */
+/** The options of every node, witnesses included. The defaults of each section are beside its type. */
 export interface NodeOptions {
   readonly cluster: string;
   readonly node: string;
   readonly version: string;
-  /** At least one; the same on all members (rule A6). */
+  /** At least one. They must be the same on all members. */
   readonly groups: readonly GroupOptions[];
   readonly checks: ChecksOptions;
   readonly activity: ActivityOptions;
 }
 
-/** What a firewall's node is told. */
+/** The options of a node that runs on a firewall. */
 export interface ReplicatorOptions extends NodeOptions {
   readonly kernelIncarnation: string;
-  /** How VRRP moves an address; null without it: activity follows leadership. */
+  /** Null without VRRP. The Raft leader is then the active node. */
   readonly vrrpMode: VrrpMode | null;
   readonly domain: DomainOptions;
   readonly capture: CaptureOptions;

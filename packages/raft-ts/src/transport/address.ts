@@ -4,7 +4,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** Of one member, beside its first address. */
+/** The most addresses that a member may have in addition to its main one. */
 export const backupAddressesMax = 3;
 
 /** Reads `host:port` or `[v6]:port`; null when it is neither. Port 0 is allowed. */

@@ -26,7 +26,7 @@ export function runIdOf(body: Buffer): RunId {
  */
 export class CloneCheck {
   readonly #dialled: () => readonly DialledRun[];
-  /** They stay refused while the member restarts. */
+  /** The known clones. They stay refused even while the real member is down for a restart. */
   #clones: readonly RunId[] = [];
 
   constructor(dialled: () => readonly DialledRun[]) {

@@ -5,21 +5,21 @@ import { encodeFrame, FrameReader, FrameType } from './frame.ts';
 import { handshakeBytesMax } from './handshake.ts';
 import type { TransportMetrics } from './metrics.ts';
 
-/** What a connection tells its owner. */
+/** The callbacks of a connection. */
 export interface ConnectionEvents {
-  /** A whole frame, but for pings and pongs. @throws {ProtocolError} To have the connection closed. */
+  /** Called for each whole frame other than a ping or a pong. @throws {ProtocolError} To have the connection closed. */
   onFrame(type: number, body: Buffer): void;
-  /** Comes once, whoever closed it. */
+  /** Called once, whichever end has closed the connection. */
   onClose(error: Error | null): void;
   /** The body of the next pong. */
   pongBody?(): Uint8Array | undefined;
   onPong?(body: Buffer): void;
 }
 
-/** So many times in the idle timeout every connection is checked. */
+/** How often each connection is checked for silence within one idle timeout. */
 export const checksPerIdleTimeout = 3;
 
-/** One socket that carries frames: cuts them, joins writes, notices silence, closes on the first bad byte. */
+/** A socket that carries frames. It splits the stream into frames, batches writes, detects silence, and closes at a protocol error. */
 export class Connection {
   readonly #socket: Socket;
   readonly #events: ConnectionEvents;
@@ -45,7 +45,7 @@ export class Connection {
     socket.on('close', () => events.onClose(this.#error));
   }
 
-  /** Bytes that wait in this process. */
+  /** Bytes that are queued for sending, and that the kernel has not taken yet. */
   get waitingBytes(): number {
     return this.#socket.writableLength;
   }
@@ -84,7 +84,7 @@ export class Connection {
     this.write([frame], frame.length);
   }
 
-  /** Tells the peer that its bytes arrive: its pings wait behind a long frame. */
+  /** Sends a pong if data has arrived since the last one. The peer's own ping may be stuck behind a long frame. */
   acknowledge(): void {
     if (this.#isPongDue) this.pong();
   }
@@ -95,21 +95,21 @@ export class Connection {
   }
 
   /**
-   * One more check; true when nothing has arrived for the idle timeout. Checks are counted and not milliseconds: while the
-   * loop stands still nobody can be heard, and the one check that comes late proves nothing.
+   * Counts one check, and returns true if nothing has arrived for the idle timeout. It counts checks instead of time, so that a
+   * stall of this process's event loop does not look like a silent peer.
    */
   checkSilence(): boolean {
     this.#silentChecks += 1;
     return this.#silentChecks > checksPerIdleTimeout;
   }
 
-  /** Closes at once; what waits is lost. */
+  /** Closes at once, and discards the queued bytes. */
   destroy(error?: Error): void {
     this.#error ??= error ?? null;
     this.#socket.destroy();
   }
 
-  /** Closes after what was written has left. */
+  /** Closes after the queued bytes have been sent. */
   end(): void {
     this.#socket.end(() => this.#socket.destroy());
   }

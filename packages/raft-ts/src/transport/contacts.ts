@@ -12,7 +12,7 @@ export interface ConnectionFailure {
 
 /** The connections with one peer, for diagnosis. */
 export interface PeerContact {
-  /** Of the last connection that this member dialled; null while it is connected, and before the first attempt has ended. */
+  /** Why the last dialled connection failed. Null while it is connected, and before the first attempt has ended. */
   readonly failure: ConnectionFailure | null;
   /** Milliseconds since the peer last answered on a connection that this member dialled; null if it never has. */
   readonly silentMs: number | null;
@@ -24,7 +24,10 @@ export interface PeerContact {
   readonly hasReturned?: boolean;
 }
 
-/** Longest note. It fits the frame limit of the handshake, because it may arrive before the dialling end has raised that. */
+/**
+ * The longest note, which is the application's data in a pong. It must fit the handshake's frame limit, because it may arrive
+ * before the dialling end has raised that limit.
+ */
 export const noteBytesMax = 4000;
 
 interface Dialled {

@@ -13,7 +13,7 @@ import type { TokenBucket } from './token-bucket.ts';
 
 /** What all connections of a transport share. */
 export interface TransportContext {
-  /** As it is now: the generation may become known later. */
+  /** This member's current identity. Read it each time, because the cluster generation may become known later. */
   readonly identity: Identity;
   /** This transport's `RunId`. It travels in a pong before the hello or the welcome, where releases without it ignore it. */
   readonly runId: Uint8Array;
@@ -30,18 +30,18 @@ export interface TransportContext {
   readonly note: () => Uint8Array | undefined;
   readonly onNote: (peer: NodeId, note: Uint8Array) => void;
   readonly refusalOfNote: (peer: NodeId, note: Uint8Array) => string | null;
-  /** Why the peer is refused for its note; null if it is not. */
+  /** The refusal that the peer's last note has caused (see `refusalOfNote`), or null. */
   readonly refusalOf: (peer: NodeId) => Refusal | null;
   /** See `CloneCheck`. */
   readonly isClone: (peer: NodeId, runId: RunId) => Promise<boolean>;
-  /** A lane has connected or was lost, or another link is in use, or a note has had a peer refused. */
+  /** Called when a connection to a peer opens or is lost, another link comes into use, or a peer is refused for its note. */
   readonly onPeersChanged: () => void;
   readonly metrics: TransportMetrics;
-  /** Content of snapshots that is being sent. */
+  /** Limits the rate of all snapshots that are being sent. */
   readonly snapshotBucket: TokenBucket;
   /** Uniform in [0, 1). */
   readonly random: () => number;
-  /** A file that must be written cannot be: peers cannot be trusted on first use any more. */
+  /** Called if the file of known peers cannot be written. A new peer's data directory could then not be remembered. */
   readonly onError: (error: Error) => void;
 }
 
@@ -55,7 +55,7 @@ export function refusedBySelf(peer: NodeId, { reason, detail }: Refusal): PeerRe
   return new PeerRefusedError(peer, 'self', reason, detail);
 }
 
-/** How long to wait before dialling again after so many failures: doubled with each, and drawn between half and all of it. */
+/** The delay before the next attempt. It doubles with each failure, and is then reduced at random by up to a half. */
 export function redialDelayMs({ limits, random }: TransportContext, failures: number): number {
   const delayMs = Math.min(limits.reconnectMsMax, limits.reconnectMsMin * 2 ** failures);
   return delayMs * (0.5 + random() / 2);

@@ -66,7 +66,7 @@ export class Credentials {
       }
     });
     server.on('tlsClientError', (error, socket) => {
-      // After its timeout Node leaves it open, and it would count as a connection for ever.
+      // Node.js leaves the socket open after a handshake timeout, and it would count against the connection limit permanently.
       socket.destroy();
       onRefused(error);
     });
@@ -90,7 +90,7 @@ export class Credentials {
     return socket;
   }
 
-  /** Whether an accepted connection may speak for this id. */
+  /** Whether the certificate of an accepted connection names this id. Always true without TLS. */
   speaksFor(socket: net.Socket, id: NodeId): boolean {
     if (this.#pem === null) return true;
     if (!(socket instanceof tls.TLSSocket)) return false;

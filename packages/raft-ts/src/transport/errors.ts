@@ -1,12 +1,12 @@
 import type { NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 
-/** Why two members do not talk to one another. */
+/** Why a connection between two members is refused. */
 export type RefusalReason =
   /** Not our protocol, or no version of it in common. */
   | 'protocol'
   | 'cluster-id'
-  /** One of the two was part of an offline recovery and the other was not (rule L4). */
+  /** Only one of the two has data from after an offline recovery, which starts a new generation of the cluster. */
   | 'cluster-generation'
   /** The address leads to another member than the one that was meant. */
   | 'wrong-peer'
@@ -53,9 +53,9 @@ export class ProtocolVersionError extends ProtocolError {
   }
 }
 
-/** Thrown when two members must not talk to one another; handed to `onPeerRefused` once for each cause. */
+/** Thrown when a connection between two members is refused. `onPeerRefused` gets it once for each cause. */
 export class PeerRefusedError extends RaftError {
-  /** As far as it is known. */
+  /** Null if the peer has not identified itself yet. */
   readonly peer: NodeId | null;
   readonly reason: RefusalReason;
   /** Who refused: this member, or the peer. */
@@ -87,7 +87,7 @@ export class ListenError extends RaftError {
   }
 }
 
-/** Why a receiver does not take a snapshot, or not to its end. */
+/** Why a receiver refuses a snapshot, or aborts its transfer. */
 export type SnapshotRefusalReason =
   /** Too many are being received; the sender tries again. */
   | 'busy'
@@ -133,11 +133,11 @@ export type SnapshotSendFailure =
   | 'peer-refused'
   /** Nothing moved for `snapshotTimeoutMs`. */
   | 'timeout'
-  /** The own copy cannot be read. */
+  /** The sender cannot read its snapshot. */
   | 'unreadable'
   /** Its configuration is longer than a frame: it has hundreds of members. */
   | 'oversize'
-  /** The caller's signal. */
+  /** The caller has aborted the transfer. */
   | 'aborted'
   /** The transport was stopped, or the member was removed or has moved. */
   | 'closed';

@@ -12,14 +12,17 @@ export const FrameType = {
   message: 4,
   ping: 5,
   pong: 6,
-  /** Of the snapshot lane, as all that follow. */
+  /** This and the following `snapshot` types are used only on a snapshot's connection. */
   snapshotOffer: 7,
-  /** The receiver has so much. */
+  /** The number of bytes that the receiver has written. */
   snapshotProgress: 8,
   snapshotChunk: 9,
   snapshotDone: 10,
   snapshotRefusal: 11,
-  /** Between hello and welcome: the accepting end asks a stranger, which answers with the same type. */
+  /**
+   * During the handshake, the accepting end asks a node that is not in its configuration for the log index at which it was
+   * added. The answer has the same type.
+   */
   joinedAt: 12,
   /** From the dialling end, and echoed by the other. */
   probe: 13,
@@ -51,8 +54,8 @@ export function encodeFrame(type: FrameType, body: Uint8Array = new Uint8Array(0
 export type OnFrame = (type: number, body: Buffer) => boolean;
 
 /**
- * Cuts a stream into frames. Memory follows what has arrived, never what a length announces, and an announced length
- * above the limit is refused before anything else is read.
+ * Splits a stream into frames. It allocates memory only for bytes that have arrived, and refuses a length above the limit
+ * before it reads the body.
  */
 export class FrameReader {
   readonly #onFrame: OnFrame;

@@ -34,7 +34,7 @@ export class HandshakeQueue {
     if (!this.#isScheduled) this.#serve();
   }
 
-  /** A handshake has shown a valid certificate, so it does not count. */
+  /** Returns one handshake to the rate limit, because its client had a valid certificate. */
   refund(): void {
     this.#bucket.take(-1);
   }

@@ -14,17 +14,17 @@ export type MessageLane = 'control' | 'bulk';
 /** `snapshot` is dialled for one snapshot and closed after it. */
 export type LaneName = MessageLane | 'snapshot';
 
-/** What the two ends of a connection tell each other first. */
+/** The first message in each direction of a connection. */
 export interface Hello {
   /** A `LaneName`, or one of a later version. */
   readonly lane: string;
   readonly clusterId: string;
-  /** Of the sender's configuration (rule L4); null for a member with an empty log, which takes what it is given. */
+  /** The sender's cluster generation, which an offline recovery changes. Null if its log is empty: it then accepts any generation. */
   readonly clusterGeneration: number | null;
   readonly from: NodeId;
-  /** Whom the sender means to talk to. */
+  /** The member that the sender expects at the other end. */
   readonly to: NodeId;
-  /** Of the sender's data directory, 32 hex digits. */
+  /** The identity of the sender's data directory, 32 hex digits. It changes when that directory is wiped. */
   readonly incarnation: string;
   readonly featureLevels: FeatureLevels;
   readonly optionsDigest: string;
@@ -32,7 +32,7 @@ export interface Hello {
   readonly address: string;
 }
 
-/** What a member says of itself in every hello. */
+/** The fields that are the same in all hellos of a member. */
 export type Identity = Omit<Hello, 'lane' | 'to'>;
 
 /** Why a hello is not accepted. */
@@ -124,12 +124,12 @@ export function decodeAddresses(body: Buffer): readonly string[] {
   throw new ProtocolError('no addresses');
 }
 
-/** Whether members of these generations may talk: an empty log fits to every one. */
+/** Whether members of these generations may connect. Null, for an empty log, matches every generation. */
 export function isSameGeneration(own: number | null, its: number | null): boolean {
   return own === null || its === null || own === its;
 }
 
-/** Compares a peer's hello with what this member is; null when they fit. The incarnation is looked at elsewhere. */
+/** Checks a peer's hello against this member's identity, and returns null if they fit. `PeerRegistry` checks the incarnation. */
 export function judgeHello(own: Identity, hello: Hello): Refusal | null {
   const differs = (reason: RefusalReason, what: string, mine: unknown, its: unknown): Refusal => ({
     reason,

@@ -23,7 +23,7 @@ import { decodeMessage } from './message-codec.ts';
 import { type SnapshotRefusal, snapshotFrameBytesMax } from './snapshot-codec.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 
-/** What an accepted connection tells the transport. */
+/** The callbacks of an accepted connection. */
 export interface InboundEvents {
   /** The handshake succeeded. */
   onAccepted(inbound: Inbound): void;
@@ -38,7 +38,7 @@ export interface InboundEvents {
 
 type Stage = 'waiting' | 'judging' | 'asking' | 'ready' | 'refused';
 
-/** A connection that a peer dialled: it says hello, and from then on only it sends messages, or a snapshot. */
+/** A connection that a peer has dialled. After the handshake, only the peer sends messages or a snapshot on it. */
 export class Inbound {
   readonly acceptedAtMs: number = performance.now();
   readonly #context: TransportContext;
@@ -52,7 +52,7 @@ export class Inbound {
   runId: RunId = null;
   #stage: Stage = 'waiting';
   #hello: Hello | null = null;
-  /** As a stranger has answered. */
+  /** The log index at which the peer reports that it was added. Only a peer that is not in this member's configuration is asked. */
   #joinedAt: Index = 0;
   /** On the snapshot lane, after the handshake. */
   #receiver: SnapshotReceiver | null = null;
@@ -83,7 +83,7 @@ export class Inbound {
     this.#timer = setTimeout(() => this.destroy(), context.limits.connectTimeoutMs);
   }
 
-  /** What the peer said of itself; null before the handshake succeeded. */
+  /** The peer's hello. Null before the handshake has succeeded. */
   get hello(): Hello | null {
     return this.#stage === 'ready' ? this.#hello : null;
   }
@@ -105,12 +105,15 @@ export class Inbound {
     return this.#connection.isLively;
   }
 
-  /** Where the peer says that it listens. */
+  /** The listen address from the peer's hello. */
   get advertised(): string | null {
     return this.#hello?.address ?? null;
   }
 
-  /** Gives the connection up when the peer has been silent: it pings more often than that. Else lets it know that it is heard. */
+  /**
+   * Closes the connection if the peer has sent nothing, not even a ping, for the idle timeout. Otherwise it acknowledges the
+   * peer's data.
+   */
   checkAlive(): void {
     if (this.#connection.checkSilence() || this.#isExpelled) {
       this.destroy();
@@ -133,7 +136,7 @@ export class Inbound {
     return hello?.lane === 'control' && !this.#context.gate.isStranger(hello.from);
   }
 
-  /** A stranger is admitted only while the reason for it lasts. A member can be refused for its note after the handshake. */
+  /** Whether an accepted peer must be disconnected now: the `StrangerPolicy` no longer admits it, or its latest note is refused. */
   get #isExpelled(): boolean {
     const { peer } = this;
     const { gate, refusalOf } = this.#context;
@@ -159,7 +162,7 @@ export class Inbound {
       this.#connection.writeFrame(FrameType.probe, body);
   }
 
-  /** A member of another release cannot even say who it is. */
+  /** Reports a wrong protocol version. The peer's id is unknown then, because its hello cannot be decoded. */
   #noteVersion(error: Error | null): void {
     if (!(error instanceof ProtocolVersionError)) return;
     const { metrics, refusals } = this.#context;

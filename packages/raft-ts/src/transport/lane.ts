@@ -22,7 +22,7 @@ export class Lane {
   readonly #events: LaneEvents;
   readonly #bytesMax: number;
   #outbound: Outbound | null = null;
-  /** Of the connection that is there. */
+  /** The peer's hello on the current connection. */
   #hello: Hello | null = null;
   #isClosed = false;
   /** A message was written since the last check. */
@@ -39,7 +39,7 @@ export class Lane {
     this.#dial();
   }
 
-  /** The handshake succeeded and the peer was heard since. */
+  /** The handshake has succeeded, and the connection has not timed out since. */
   get isReady(): boolean {
     return this.#outbound?.isReady ?? false;
   }
@@ -54,12 +54,12 @@ export class Lane {
     return this.isReady ? this.#outbound : null;
   }
 
-  /** For the peer's last note on this lane. */
+  /** The refusal that the peer's last note on this lane has caused, or null. */
   get refusal(): Refusal | null {
     return this.#outbound?.refusal ?? null;
   }
 
-  /** Bytes that wait in this process. */
+  /** Bytes that are queued for sending. */
   get waitingBytes(): number {
     return this.#outbound?.waitingBytes ?? 0;
   }
@@ -85,7 +85,7 @@ export class Lane {
     if (this.isReady) this.#outbound?.destroy();
   }
 
-  /** The peer is back: a wait that has grown while it was away is the shortest one again. */
+  /** Resets the delay before the next attempt to its minimum, because the peer is known to be up again. */
   hurry(): void {
     if (this.#outbound !== null || this.#isClosed || this.#failures < 2) return;
     this.#failures = 0;
@@ -99,7 +99,7 @@ export class Lane {
     this.#hasSent = false;
   }
 
-  /** Gives the connection up when the peer is of another generation than this member turned out to be. */
+  /** Closes the connection if this member has learned its cluster generation since the handshake, and the peer has another. */
   checkGeneration(own: number | null): void {
     const its = this.#hello?.clusterGeneration ?? null;
     if (!isSameGeneration(own, its)) this.#outbound?.destroy();
@@ -132,7 +132,8 @@ export class Lane {
     this.#outbound = null;
     this.#setHello(null);
     if (this.#isClosed) return;
-    // What is refused now will be refused in a moment too. But a peer may be about to learn that this node was added.
+    // A refusal would only be repeated, so the next attempt waits longest. The exception is `not-member`: the peer may be about to learn
+    // that this node was added.
     if (error instanceof PeerRefusedError && error.reason !== 'not-member')
       this.#failures = Number.POSITIVE_INFINITY;
     this.#dialLater();

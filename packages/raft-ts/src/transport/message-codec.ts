@@ -9,9 +9,9 @@ import { FrameType, frameHeaderBytes, writeFrameHeader } from './frame.ts';
 type Field = 'count' | 'optionalCount' | 'flag' | 'id' | 'optionalId' | 'outcome';
 
 interface Shape {
-  /** Durable on the wire, never reused. */
+  /** The message kind's number on the wire. It never changes, and is never reused. */
   readonly code: number;
-  /** In wire order, behind kind, from and to. */
+  /** In wire order, after kind, from and to. */
   readonly fields: Readonly<Record<string, Field>>;
 }
 
@@ -80,7 +80,7 @@ const outcomes: readonly ForwardedResponse['outcome'][] = [
 ];
 const entryTypes: readonly number[] = Object.values(EntryType);
 
-/** Head length, before the head. */
+/** The size of the length field that precedes a message's head. */
 const headLengthBytes = 2;
 /** Term, type and data length of an entry, before its data. */
 const entryHeaderBytes = 13;
@@ -95,16 +95,16 @@ export interface EncodedFrame {
 }
 
 /**
- * Whether a message goes the way of the bulk: behind others of its size rather than in front of votes. Empty appends too: one that
- * overtook the entries before it would be refused for want of them, and all that is under way sent again.
+ * Whether a message uses the bulk connection, so that it cannot delay votes and heartbeats. An empty append uses it too. If it
+ * overtook earlier entries, the follower would reject it, and the leader would send them all again.
  */
 export function isBulk(message: Message): boolean {
   return 'data' in message || message.kind === 'append';
 }
 
 /**
- * Encodes a message as a frame. Entries' data is not encoded at all: small pieces are copied, large ones are part of the
- * result as they are, so that sending them to several members costs no more.
+ * Encodes a message as a frame. Small entry data is copied. Large data is referenced without a copy, so sending it to several
+ * members needs no further memory.
  *
  * @throws {RangeError} If the entries of an append do not follow `prevIndex`: such a message must never leave.
  */
@@ -156,7 +156,7 @@ function isCopied(bytes: number): boolean {
   return bytes <= copyBytesMax;
 }
 
-/** Collects the parts of a frame: one buffer for what is small, cut where something large comes between. */
+/** Collects the parts of a frame. Small pieces share one buffer, which is split wherever a large piece is inserted. */
 class FrameParts {
   readonly #buffer: Buffer;
   readonly #parts: Uint8Array[] = [];

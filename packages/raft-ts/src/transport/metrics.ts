@@ -33,7 +33,7 @@ export interface TransportMetrics {
 
 const ignore: Counter = { inc: () => undefined };
 
-/** For a transport that nobody looks at. */
+/** Counters that do nothing, for a transport without metrics. */
 export const noMetrics: TransportMetrics = {
   sentFramesTotal: ignore,
   sentBytesTotal: ignore,

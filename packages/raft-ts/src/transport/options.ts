@@ -4,7 +4,7 @@ import { parseAddress } from './address.ts';
 
 /** PEM files; read at start and again on `reloadTls`. */
 export interface TlsFiles {
-  /** Certificates of the authorities that members are signed by. */
+  /** The certificates of the CAs that sign the members' certificates. */
   readonly ca: string;
   /** Own certificate: names the own id as common name or as a DNS name. */
   readonly cert: string;
@@ -23,15 +23,15 @@ export interface TcpTransportOptions {
   readonly id: NodeId;
   /** Own `host:port`; port 0 takes any free one. */
   readonly listen: string;
-  /** What others dial, `host:port`, when it is not what `listen` says. */
+  /** The `host:port` that the other members dial, if it differs from `listen`. */
   readonly advertise?: string;
   /** Mutual TLS 1.3; without it `insecure` must be true. */
   readonly tls?: TlsFiles | null;
-  /** Plain TCP, said explicitly. */
+  /** Must be true to use plain TCP. */
   readonly insecure?: boolean;
   /** File that remembers the peers' incarnations; null remembers them only until the end of the process. */
   readonly peersFile?: string | null;
-  /** Until `setGeneration` tells another one, as `RaftNode` does; 0. */
+  /** The cluster generation until `RaftNode` calls `setGeneration`. The default is 0. */
   readonly clusterGeneration?: number | null;
   /** Two members talk only if their ranges overlap. The default is 3 to 3, and higher levels are the application's to define. */
   readonly featureLevels?: FeatureLevels;
@@ -44,28 +44,28 @@ export interface TcpTransportOptions {
 export interface TransportLimits {
   /** Longest frame, in both directions: at least the largest entry and 1 KiB. */
   readonly frameBytesMax: number;
-  /** Bytes that may wait for one peer among votes, heartbeats and answers. */
+  /** Limits the queued bytes of votes, heartbeats and answers, for each peer. */
   readonly controlBytesMax: number;
-  /** Bytes that may wait for one peer among entries and forwarded proposals. */
+  /** Limits the queued bytes of entries and forwarded proposals, for each peer. */
   readonly bulkBytesMax: number;
   /** Inbound connections at a time. */
   readonly connectionsMax: number;
   /** From dialling or accepting to the end of the handshake. */
   readonly connectTimeoutMs: number;
-  /** A connection on which nothing was heard for so long is closed; pings go three times as often. */
+  /** A connection that receives nothing for this time is closed. Three pings are sent within that time. */
   readonly idleTimeoutMs: number;
-  /** Wait before dialling again: doubled with each failure, and drawn between half and all of it. */
+  /** The first delay before dialling again. It doubles with each failure, and is then reduced at random by up to a half. */
   readonly reconnectMsMin: number;
   readonly reconnectMsMax: number;
   /** Between two probes of each link, to a peer that has several. */
   readonly linkProbeMs: number;
   /** A link that has failed is preferred again when it has worked for so long. */
   readonly linkStableMs: number;
-  /** Content of all snapshots that are being sent, together, in a second. */
+  /** Limits the rate of all snapshots that are being sent, together. */
   readonly snapshotBytesPerSecondMax: number;
   /** Snapshots that are being received at a time, of different members. */
   readonly snapshotsInboundMax: number;
-  /** A snapshot of which nothing has moved for so long, over all attempts, is given up by its sender; its receiver hangs up. */
+  /** If a snapshot makes no progress for this time, over all attempts, the sender gives up and the receiver closes the connection. */
   readonly snapshotTimeoutMs: number;
 }
 

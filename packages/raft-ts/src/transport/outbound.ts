@@ -18,13 +18,13 @@ import {
   type Refusal,
 } from './handshake.ts';
 
-/** What a dialled connection tells its owner. */
+/** The callbacks of a dialled connection. */
 export interface OutboundEvents {
   /** The handshake succeeded. */
   onReady(hello: Hello): void;
   /** A frame of the accepting end after the handshake. @throws {ProtocolError} To have the connection closed. */
   onFrame(type: number, body: Buffer): void;
-  /** Comes once, whoever closed it; with the refusal when one of the two refused the other. */
+  /** Called once, whichever end has closed the connection. After a refusal by either end, the error is that refusal. */
   onClose(error: Error | null): void;
 }
 
@@ -33,16 +33,19 @@ export interface Destination {
   readonly peer: NodeId;
   readonly address: Address;
   readonly lane: LaneName;
-  /** False on a spare link, which says nothing about the contact with the peer. */
+  /** False on a spare link. Its failures do not count as lost contact with the peer. */
   readonly isInUse?: () => boolean;
   /** Longest frame after the handshake. */
   readonly frameBytesMax: number;
 }
 
-/** A connection that this member dials: it says hello, checks who answers, and then belongs to its owner. */
+/** A connection that this member dials. It makes the handshake and checks the peer's identity, and then passes frames to its owner. */
 export class Outbound implements DialledRun {
   runId: RunId = null;
-  /** For the peer's last note. The connection stays open then, so the refusal ends with the process that has sent the note. */
+  /**
+   * The refusal that the peer's last note has caused, or null. The connection stays open, so the refusal lasts until that
+   * process exits.
+   */
   refusal: Refusal | null = null;
   readonly #context: TransportContext;
   readonly #destination: Destination;
@@ -82,12 +85,12 @@ export class Outbound implements DialledRun {
     );
   }
 
-  /** The handshake succeeded and the peer was heard since. */
+  /** The handshake has succeeded, and the connection has not timed out since. */
   get isReady(): boolean {
     return this.#isReady;
   }
 
-  /** Bytes that wait in this process. */
+  /** Bytes that are queued for sending. */
   get waitingBytes(): number {
     return this.#connection.waitingBytes;
   }
@@ -191,7 +194,7 @@ export class Outbound implements DialledRun {
     this.#connection.open(frameBytesMax);
     this.#isReady = true;
     this.#hasLowerLevel = hello.featureLevels.max < identity.featureLevels.max;
-    // The answer has its note, so a refusal does not wait for the next check.
+    // The pong carries the peer's note. Asking now refuses a release that is too old at once, and not at the next periodic ping.
     if (this.#hasLowerLevel && this.#destination.lane === 'control')
       this.writeFrame(FrameType.ping);
     metrics.connectionsTotal.inc();

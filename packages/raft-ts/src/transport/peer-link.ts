@@ -14,19 +14,20 @@ import type { Shipment } from './snapshot-attempt.ts';
 import { encodeOffer } from './snapshot-codec.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 
-/** What the caller of `sendSnapshot` names. */
+/** The argument of `sendSnapshot`. */
 type SnapshotToSend = Pick<Shipment, 'message' | 'reader'>;
 
-/** A direct message is not queued behind more than this: it would be late, and take the place of entries. */
+/** No direct message is sent while this many bytes are queued. It would arrive late, and take queue space from log entries. */
 const directBacklogBytesMax = 256 * 1024;
 
 /**
- * They prevent an election while a link's failure is not detected yet. Raft tolerates duplicates. They also leave at once, because a lease
- * runs out while the rest of the turn applies entries.
+ * Heartbeats and their responses are sent on all links, so that an undetected failure of one link causes no election. Raft
+ * tolerates the duplicates. They are also sent without waiting for the end of the event loop's turn, in which the leader's
+ * lease could expire.
  */
 const onAllLinks: ReadonlySet<Message['kind']> = new Set(['heartbeat', 'heartbeat-response']);
 
-/** The way to one peer: its links, and a snapshot beside them. */
+/** All connections that this member dials to one peer: those of each link, and one for a snapshot. */
 export class PeerLink {
   /** `host:port`. */
   readonly address: string;
@@ -45,7 +46,7 @@ export class PeerLink {
     this.routes = new Routes(context, peer, address);
   }
 
-  /** For the peer's note. While there is one, only pings, probes and their answers pass. */
+  /** The refusal that the peer's note has caused, or null. While there is one, only pings, probes and their answers pass. */
   get refusal(): Refusal | null {
     for (const { control } of this.routes.all) if (control.refusal !== null) return control.refusal;
     return null;

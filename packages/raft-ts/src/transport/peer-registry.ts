@@ -3,17 +3,16 @@ import type { Refusal } from './handshake.ts';
 import { type KnownPeer, readPeersFile, writePeersFile } from './peers-file.ts';
 
 /**
- * Remembers which data directory stands behind each member's id, from the first contact on. A member that returns with
- * another one was wiped or replaced: it may have forgotten votes and entries that others count on, so it is refused until it
- * was removed from the configuration and added again, or an administrator has it forgotten here. Who is no member promised
- * nothing, and nothing of it is remembered.
+ * Remembers each member's incarnation, the identity of its data directory, from the first contact on. A member that returns
+ * with another one was wiped or replaced, and may have forgotten votes and entries that others rely on. So it is refused until
+ * it is removed and added again, or `forget` is called. Nothing is stored about nodes that are not members.
  */
 export class PeerRegistry {
   readonly #file: string | null;
   readonly #known = new Map<NodeId, KnownPeer>();
   /** Members, and the index of the entry that added each, 0 for the first ones. */
   #members: ReadonlyMap<NodeId, Index> = new Map();
-  /** Something is known that the file does not say. */
+  /** The file lacks a change. */
   #isDirty = false;
   #writing: Promise<void> = Promise.resolve();
 
@@ -29,14 +28,14 @@ export class PeerRegistry {
   }
 
   /**
-   * The members of the present configuration, with the index of the entry that added each, 0 for the first ones. Who is none, or
-   * was added again since it was met, is forgotten, durably when this resolves.
+   * Takes the current members, each with the index of the entry that added it, or 0 for an initial member. Peers that were
+   * removed or added again are forgotten. That is on disk when the promise resolves.
    */
   async setMembers(members: ReadonlyMap<NodeId, Index>): Promise<void> {
     this.#members = members;
     for (const [peer, known] of this.#known) {
       const joinedAt = members.get(peer);
-      // A leader of an older version drops the index: a smaller one says nothing.
+      // Only a higher index shows that the member was added again. A lower one can come from an older leader that drops the index.
       if (joinedAt === undefined || joinedAt > (known.joinedAt ?? joinedAt)) {
         this.#forget(peer);
       } else if (known.joinedAt === null) this.#known.set(peer, { ...known, joinedAt });
@@ -44,7 +43,7 @@ export class PeerRegistry {
     await this.#save();
   }
 
-  /** Null when the peer is no member or the known one; a first contact is durable before this resolves. */
+  /** Returns null if the peer has its known incarnation, or is not a member. A first contact is on disk before the promise resolves. */
   async check(peer: NodeId, incarnation: string): Promise<Refusal | null> {
     const joinedAt = this.#members.get(peer);
     if (joinedAt === undefined) return null;
@@ -59,7 +58,7 @@ export class PeerRegistry {
       this.#known.set(peer, { incarnation, joinedAt });
       this.#isDirty = true;
     }
-    // A connection that came a moment later must wait for the same write, or try again what has failed.
+    // This also saves for a known peer: an earlier connection's write may still be running, or may have failed.
     await this.#save();
     return null;
   }
@@ -74,7 +73,7 @@ export class PeerRegistry {
     if (this.#known.delete(peer)) this.#isDirty = true;
   }
 
-  /** What is known now is durable when this resolves, whatever became of earlier writes. */
+  /** The current state is on disk when the promise resolves, even if earlier writes have failed. */
   #save(): Promise<void> {
     this.#writing = this.#writing.catch(() => undefined).then(() => this.#write());
     return this.#writing;

@@ -6,17 +6,20 @@ import { PeersFileError } from './errors.ts';
 
 /** What is remembered of a peer. */
 export interface KnownPeer {
-  /** What its data directory is called, 32 hex digits. */
+  /** The identity of its data directory, 32 hex digits. */
   readonly incarnation: string;
-  /** Index of the entry that had added it when it was met, 0 for a first member; null when an older version wrote the file. */
+  /**
+   * The index of the entry that added it, as known at the first contact, or 0 for an initial member. Null in the file of an
+   * older version.
+   */
   readonly joinedAt: Index | null;
 }
 
 type KnownPeers = ReadonlyMap<NodeId, KnownPeer>;
 
 /**
- * Version 2 has the checksum: with a changed name a wiped member would pass for one that was never seen. The indexes came
- * later and have one of their own, so that older versions still read the file.
+ * Version 2 has a checksum, because a damaged id would let a wiped member pass for a new one. The `joinedAt` indexes have a
+ * separate checksum, so that versions without them can still read the file.
  */
 const formatVersion = 2;
 

@@ -3,7 +3,7 @@ import type { PeerRefusedError } from './errors.ts';
 
 type Direction = 'dialled' | 'accepted';
 
-/** Strangers can make up ids: above this many causes all are forgotten, and may be reported once more. */
+/** Any client can invent ids, so the memory is bounded. Above this many causes, all are forgotten and may be reported again. */
 const causesMax = 256;
 
 /** Reports each cause of refusal once, until a connection of that direction succeeds. */

@@ -6,7 +6,7 @@ import { ProtocolError } from './errors.ts';
 import { FrameType } from './frame.ts';
 import { Lane } from './lane.ts';
 
-/** More than fits into one packet of Ethernet. */
+/** A probe needs more than one Ethernet frame, so it also fails on a link that drops full-size packets. */
 const probeBytes = 1_500;
 
 export interface RouteOwner {

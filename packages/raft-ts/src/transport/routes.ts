@@ -27,7 +27,7 @@ export class Routes {
     onChange: (route) => this.#onChange(route),
   };
   #round = 0;
-  /** Every link has had since this round to connect. */
+  /** The probe round since which every link has had time to connect. */
   #changedAt = 0;
 
   constructor(context: TransportContext, peer: NodeId, address: Address) {
@@ -99,7 +99,7 @@ export class Routes {
     const best = working.find(isStable) ?? working[0]!;
     if (best === before) return;
     this.#use(best);
-    // The messages that wait in it would be stale when they arrive.
+    // Reconnect the failed link to discard its queued messages, which would be stale when they arrive.
     if (!working.includes(before)) for (const lane of before.lanes) lane.redial();
   }
 

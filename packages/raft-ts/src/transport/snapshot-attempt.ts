@@ -15,7 +15,7 @@ import {
   snapshotWindowBytes,
 } from './snapshot-codec.ts';
 
-/** What is sent. */
+/** A snapshot that is being sent. */
 export interface Shipment {
   readonly message: SnapshotMessage;
   /** The message as the body of a frame. */
@@ -23,30 +23,30 @@ export interface Shipment {
   readonly reader: SnapshotReader;
 }
 
-/** What an attempt tells the sender. */
+/** The callbacks of an attempt. */
 export interface AttemptEvents {
-  /** The receiver has written so much. */
+  /** Reports the number of bytes that the receiver has written. */
   onProgress(offset: number): void;
-  /** Comes once: null when the receiver has all of it, or does not need it. */
+  /** Called once. The error is null if the receiver has the whole snapshot, or does not need it. */
   onEnd(error: Error | null): void;
 }
 
 const chunksPerSecondMin = 4;
 
-/** Content of one chunk: a slow rate makes smaller ones, so that something moves all the time. */
+/** The size of a chunk. A low rate gets smaller chunks, so that the pauses between them cause no timeout. */
 export function snapshotChunkBytes(bytesPerSecondMax: number): number {
   const bytes = Math.ceil(bytesPerSecondMax / chunksPerSecondMin);
   return Math.min(snapshotChunkBytesMax, bytes);
 }
 
-/** One connection on which a snapshot is sent, from where the receiver says. */
+/** One connection that sends a snapshot, beginning at the offset that the receiver reports. */
 export class SnapshotAttempt {
   readonly #context: TransportContext;
   readonly #shipment: Shipment;
   readonly #events: AttemptEvents;
   readonly #outbound: Outbound;
   readonly #chunkBytes: number;
-  /** What the receiver has; null before it has said so. */
+  /** The bytes that the receiver has written. Null before its first report. */
   #written: number | null = null;
   #sent = 0;
   #isLoading = false;
@@ -81,7 +81,7 @@ export class SnapshotAttempt {
     this.#outbound.checkAlive();
   }
 
-  /** Ends it without a word to the owner. */
+  /** Ends the attempt without calling `onEnd`. */
   abort(): void {
     this.#stop();
   }

@@ -10,7 +10,7 @@ import { FrameType, frameHeaderBytes, writeFrameHeader } from './frame.ts';
 
 /** Most content in one chunk. */
 export const snapshotChunkBytesMax = 256 * 1024;
-/** Content that may be on its way beyond what the receiver has said that it has written. */
+/** How many bytes the sender may be ahead of those that the receiver has reported as written. */
 export const snapshotWindowBytes = 4 * snapshotChunkBytesMax;
 /** Longest frame of the snapshot lane: a chunk, or an offer with a configuration of that length. */
 export const snapshotFrameBytesMax = snapshotChunkBytesMax + 4096;
@@ -21,7 +21,7 @@ export interface SnapshotChunk {
   readonly data: Buffer;
 }
 
-/** Why a receiver does not take a snapshot, or not to its end. */
+/** Why a receiver refuses a snapshot, or aborts its transfer. */
 export interface SnapshotRefusal {
   readonly reason: SnapshotRefusalReason;
   readonly detail: string;

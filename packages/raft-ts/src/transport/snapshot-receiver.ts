@@ -22,9 +22,9 @@ export interface SnapshotReceiverEvents {
 }
 
 type Stage =
-  /** For the offer. */
+  /** Waiting for the sender's offer. */
   | 'waiting'
-  /** Whoever keeps the snapshots. */
+  /** Waiting for `onOffered` to accept or refuse the offer. */
   | 'asking'
   | 'receiving'
   | 'finishing'
@@ -44,7 +44,7 @@ export class SnapshotReceiver {
   #stage: Stage = 'waiting';
   #writer: SnapshotWriter | null = null;
   #isWriting = false;
-  /** End of what has arrived. */
+  /** The offset after the last byte that has arrived. */
   #offset = 0;
   #movedMs = performance.now();
 
@@ -60,7 +60,7 @@ export class SnapshotReceiver {
     this.#events = events;
   }
 
-  /** An offer has come, and it is not over. */
+  /** An offer has arrived, and its transfer has not ended. */
   get isActive(): boolean {
     return this.#stage !== 'waiting' && this.#stage !== 'ended';
   }
@@ -73,7 +73,7 @@ export class SnapshotReceiver {
     else throw new ProtocolError(`frame type ${type} while ${this.#stage} a snapshot`);
   }
 
-  /** Hangs up when nothing has moved for too long, so that the place is free for another sender. */
+  /** Closes the connection if the transfer has stalled, so that another sender can be accepted. */
   checkAlive(): void {
     if (performance.now() - this.#movedMs <= this.#context.limits.snapshotTimeoutMs) return;
     this.close();

@@ -6,8 +6,8 @@ import { PeerRefusedError, SnapshotNotSentError, type SnapshotSendFailure } from
 import { type Shipment, SnapshotAttempt } from './snapshot-attempt.ts';
 
 /**
- * Sends one snapshot to one member, over as many connections as it takes: after a cut it dials again and goes on where the
- * receiver says. It gives up when nothing has moved for `snapshotTimeoutMs`, and at once when trying again is in vain.
+ * Sends one snapshot to one member. After a lost connection it dials again, and resumes at the offset that the receiver
+ * reports. It gives up after `snapshotTimeoutMs` without progress, and at once after an error that a retry cannot fix.
  */
 export class SnapshotSender {
   readonly #context: TransportContext;
@@ -51,7 +51,7 @@ export class SnapshotSender {
     this.#giveUp('timeout', `nothing moved for ${snapshotTimeoutMs} ms${detail}`, this.#lastError);
   }
 
-  /** The way to the member ends. */
+  /** Gives up, because the transport has stopped, or the member was removed or has a new address. */
   close(): void {
     this.#giveUp('closed', 'the connection to the member was closed');
   }

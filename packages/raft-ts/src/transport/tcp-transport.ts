@@ -40,7 +40,7 @@ import { snapshotChunkBytes } from './snapshot-attempt.ts';
 import type { SnapshotRefusal } from './snapshot-codec.ts';
 import { TokenBucket } from './token-bucket.ts';
 
-/** What a `TcpTransport` asks and tells. */
+/** The callbacks and hooks of a `TcpTransport`. */
 export interface TcpTransportDependencies {
   /** Identity of the own data directory, 32 hex digits; asked for at start. */
   readonly incarnation: () => string;
@@ -49,7 +49,7 @@ export interface TcpTransportDependencies {
    * machine's. Null keeps that zone. When absent, it is the zone of `listen`.
    */
   readonly zoneOf?: (peer: NodeId) => string | null;
-  /** Once for each cause, and again when it returns after a connection succeeded. */
+  /** Called once for each cause, and again if that cause returns after a successful connection. */
   readonly onPeerRefused?: (refusal: PeerRefusedError) => void;
   /** At each attempt of a node that has valid credentials and is not a member. */
   readonly onStrangerRefused?: (peer: NodeId, host: string) => void;
@@ -80,7 +80,7 @@ export interface TcpTransportDependencies {
   readonly random?: () => number;
 }
 
-/** Members that dial in without being in the configuration and are answered, at most. */
+/** The most nodes that are answered although they are not in this member's configuration yet. */
 const strangersMax = 16;
 
 /**
@@ -97,9 +97,9 @@ export class TcpTransport implements Transport {
   /** Accepted sockets, those in the middle of a TLS handshake too. */
   readonly #sockets = new Set<net.Socket>();
   readonly #links = new Map<NodeId, PeerLink>();
-  /** Addresses of members that spoke to this one before it learned their address from the log. */
+  /** The addresses of nodes that have connected before this member learned of them from the log. */
   readonly #strangers = new Map<NodeId, string>();
-  /** By member: the backup addresses that it has sent, which count before those that were set here. */
+  /** By member: the backup addresses that it has announced. They take precedence over those from `setBackupAddresses`. */
   readonly #announced = new Map<NodeId, readonly string[]>();
   #backups: ReadonlyMap<NodeId, readonly string[]> = new Map();
   /** By member: an address that the configuration does not have yet. */
@@ -491,7 +491,10 @@ export class TcpTransport implements Transport {
     if (accepted.peer !== null) this.#links.get(accepted.peer)?.hurry();
   }
 
-  /** A clone is accepted while this member has no connection to the original. It has to repeat its handshake when there is one. */
+  /**
+   * Closes connections from possible clones. One may have been accepted while the original was unreachable, so it must repeat
+   * its handshake.
+   */
   #closeRivals(): void {
     for (const inbound of this.#inbound) {
       const { peer, runId } = inbound;
@@ -499,7 +502,7 @@ export class TcpTransport implements Transport {
     }
   }
 
-  /** The peer has become a member, anew perhaps, or is none any more: it says again which data directory stands behind its id. */
+  /** Forces new handshakes after the peer was added, added again or removed, so that its incarnation is checked again. */
   #reconnect(peer: NodeId): void {
     this.#strangers.delete(peer);
     this.#announced.delete(peer);

@@ -8,25 +8,25 @@ const macsMax = { perLink: 8, all: 8_192 } as const;
 export interface LinkIdentity {
   readonly name: string;
   readonly networks: readonly string[];
-  /** Those that it has now. */
+  /** The VIPs that the interface has now. */
   readonly vips: readonly string[];
 }
 
 export interface OtherFirewall {
   readonly id: string;
   readonly addresses: readonly string[];
-  /** By address, as far as it has reported them. */
+  /** Its MAC addresses by IP address, as far as it has reported them. */
   readonly macs: ReadonlyMap<string, string>;
 }
 
 export interface LayoutInputs {
   readonly node: string;
-  /** It is the MASTER and the active node of this traffic group. */
+  /** This firewall is the MASTER and the active node of the traffic group. */
   readonly isMaster: boolean;
   readonly canProbe: boolean;
   readonly links: readonly Link[];
   readonly additions: TakeoverAdditions;
-  /** Of all traffic groups, and of this one. Those of `additions` count too. */
+  /** The VIPs of all traffic groups. `groupVips` has those of this group. The VIPs in `additions` are added to both. */
   readonly vips: readonly string[];
   readonly groupVips: ReadonlySet<string>;
   /** This firewall's addresses that it has had only as MASTER. */
@@ -37,7 +37,10 @@ export interface LayoutInputs {
 /** An address from which this firewall may probe. */
 export interface Source {
   readonly address: string;
-  /** The probe attracts the traffic of all firewalls, by its IP or its MAC address. So only the MASTER sends it. */
+  /**
+   * Only the MASTER may use it. Its IP or MAC address is shared between the firewalls, so a probe from it draws the traffic to
+   * the sender.
+   */
   readonly isMasters: boolean;
 }
 
@@ -46,10 +49,10 @@ export interface LocalLink extends Link, LinkIdentity {
   readonly virtualNetworks: readonly string[];
   /** A VIP on the loopback interface does not count, because all firewalls may have it. */
   readonly hasGroupVip: boolean;
-  /** Those that no other firewall has or gets. */
+  /** Its addresses that are neither VIPs nor on another firewall, now or after a takeover. */
   readonly ownAddresses: readonly string[];
   readonly hasSharedMac: boolean;
-  /** The best come first. */
+  /** The addresses to probe from. Those that a standby may use come first. */
   readonly sources: readonly Source[];
   readonly sourceByNetwork: NetworkIndex<Source>;
   readonly firewalls: { readonly id: string; readonly address: string }[];
@@ -95,7 +98,7 @@ export class Layout {
       for (const address of addresses) {
         const link = this.linkWith(address);
         if (macs.has(address) && link !== undefined) this.#byAddress.set(address, other);
-        // Its reply would leave from a MAC address that this firewall has too.
+        // The other firewall is no use as a probe target if it would reply from a MAC address that this firewall has too.
         const isShared = [...(link?.macs.values() ?? [])].includes(macs.get(address) ?? '');
         if (link === undefined || isShared || link.macs.has(address)) continue;
         if (this.sourceFor(link, address)?.isMasters !== false) continue;
@@ -104,7 +107,7 @@ export class Layout {
     }
   }
 
-  /** For the other firewalls. Of a pool of addresses with one MAC address, they need only the first few. */
+  /** The MAC addresses to report to the other firewalls. Of many addresses that share a MAC address, only a few are listed. */
   get macs(): [address: string, mac: string][] {
     return [...this.links.values()]
       .flatMap(({ macs }) => {
@@ -130,8 +133,8 @@ export class Layout {
   }
 
   /**
-   * The address from which to probe a neighbor. A request from outside its network may be ignored, which would prove nothing. Only a
-   * MASTER tries that, because its kernel has to do the same for a gateway that is on link.
+   * The address from which to probe a neighbor, normally one in the neighbor's network. A neighbor may ignore other sources, so
+   * its silence would prove nothing. Only a MASTER uses such a source, as its kernel does for an `onlink` gateway.
    */
   sourceFor(link: LocalLink, neighbor: string): Source | undefined {
     const isOfFamily = (it: Source): boolean => it.address.includes(':') === neighbor.includes(':');

@@ -5,16 +5,22 @@ import type { Probe } from './network.ts';
 import { missMs, retryMs, roundMs } from './pace.ts';
 import { Silence } from './silence.ts';
 
-/** A silent standby and the neighbors must have lost this firewall within so long of each other, or these are two events. */
+/**
+ * Where a standby only listens to this firewall's probes: its last received probe and the neighbors' last reply must be this
+ * close in time, to count as one failure of this firewall's port.
+ */
 const togetherMs = 10_000;
-/** While it is silent, every third probe is a broadcast, because its MAC address may have changed. A dozing host misses broadcasts. */
+/**
+ * While a neighbor is silent, every third probe is a broadcast, because its MAC address may have changed. The others stay
+ * unicast, because a host that saves power misses broadcasts.
+ */
 const broadcastEvery = 3;
 const longAgo = Number.NEGATIVE_INFINITY;
 
 /** A neighbor, and how this firewall probes it. */
 export interface Target {
   readonly address: string;
-  /** The one that the other firewalls probe for comparison. They may have another gateway. */
+  /** The neighbor that the other firewalls probe for comparison. It differs from `address` if they have another gateway. */
   readonly reference: string;
   readonly source: Source;
 }
@@ -24,9 +30,9 @@ export class NeighborWatch {
   readonly link: string;
   readonly kind: 'gateway' | 'hosts' | 'firewalls';
   readonly silence: Silence = new Silence();
-  /** Of the rounds while nothing is in doubt. */
+  /** The time between two probes while the neighbors reply. */
   periodMs: number = roundMs;
-  /** It only shows that the interface works. A switch may isolate one firewall from the others on purpose. */
+  /** A reply shows that the interface works, but silence is no failure: a switch may isolate the firewalls from each other on purpose. */
   isSpare = false;
   round = 0;
   probedAtMs: number = longAgo;
@@ -51,12 +57,12 @@ export class NeighborWatch {
     return this.repliedAtMs !== longAgo;
   }
 
-  /** It has neither replied nor missed yet. */
+  /** No probe has been answered or has timed out yet. */
   get isNew(): boolean {
     return this.silence.misses === 0 && !this.hasEverReplied;
   }
 
-  /** One lost probe changes nothing, and on a lossy link neither do several. */
+  /** Stays true after one lost probe, and after several if that is usual on this link. */
   get isReplying(): boolean {
     const { misses, isForAll, isUnusual } = this.silence;
     return this.hasEverReplied && !isForAll && (misses < 2 || !isUnusual);
@@ -66,7 +72,7 @@ export class NeighborWatch {
     return this.#targets.some((it) => it.address === address);
   }
 
-  /** null if it has not replied to the last probe, so that it gets a broadcast. */
+  /** The MAC address to probe. Null if the last probe got no reply, so that the next one is a broadcast. */
   macOf(address: string): string | null {
     return this.silence.misses === 0 ? (this.#macs.get(address) ?? null) : null;
   }
@@ -83,7 +89,7 @@ export class NeighborWatch {
     this.isHurried = true;
   }
 
-  /** Whether its rounds follow each other at once. */
+  /** Whether an unexplained silence calls for probes in quick succession. */
   isInDoubt(nowMs: number): boolean {
     return !this.isSpare && this.silence.isOpen(nowMs);
   }
@@ -92,7 +98,7 @@ export class NeighborWatch {
   dueAtMs(nowMs: number): number {
     if (this.isHurried) return 0;
     if (!this.isInDoubt(nowMs)) return nextBeatMs(this.probedAtMs, this.periodMs);
-    // The replies of another firewall count against the limit of its own switch port.
+    // Other firewalls are probed more slowly, because their replies count against the ARP rate limit of their own switch ports.
     return this.probedAtMs + (this.kind === 'firewalls' ? retryMs : missMs);
   }
 
@@ -100,7 +106,7 @@ export class NeighborWatch {
     const { misses, isFresh } = this.silence;
     if (misses > 0 && !isFresh) this.#targets = [...this.#targets.slice(1), this.target];
     const { address, source } = this.target;
-    // A standby that must stay silent listens for the broadcasts. A firewall in the wrong VLAN replies only to them.
+    // A standby that may not probe listens for the MASTER's broadcasts instead. A firewall in the wrong VLAN replies only to broadcasts.
     const needsBroadcast =
       misses === 0
         ? source.isMasters && nowMs - this.#broadcastAtMs >= roundMs - missMs
@@ -119,7 +125,7 @@ export class NeighborWatch {
     this.silence.onMiss(this.probedAtMs, 2 * this.#targets.length + 1, nowMs);
   }
 
-  /** @param mac null if answered traffic stands for the reply */
+  /** @param mac null if there was no reply to a probe, but TCP traffic has shown that the neighbor answers */
   onReply(address: string, mac: string | null, nowMs: number): void {
     if (mac !== null) this.#macs.set(address, mac);
     if (address !== this.target.address) {
@@ -144,7 +150,7 @@ export class NeighborWatch {
       this.silence.onTestimony({ peer, confirms: hasReply, noise });
       return;
     }
-    // The standby cannot probe. Its testimony is weaker, because an outage of the whole network looks the same.
+    // That standby only listens to this firewall's probes. Its report counts less, because an outage of the whole network looks the same.
     if (overheardAgoMs === 0) this.silence.onOverheard();
     const isTogether = Math.abs(nowMs - overheardAgoMs - this.repliedAtMs) < togetherMs;
     const confirms = overheardAgoMs > 0 && isTogether;

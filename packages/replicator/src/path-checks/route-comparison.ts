@@ -17,9 +17,9 @@ export interface ComparisonInputs {
   readonly node: string;
   readonly active: string;
   readonly layout: Layout;
-  /** By the active node's name. */
+  /** By the name that the interface has on the active node. */
   readonly counterparts: ReadonlyMap<string, Counterpart>;
-  /** Of the standby: the interfaces that have carried traffic, under this or the last active node. */
+  /** The standby's interfaces whose networks have carried traffic, under this or the previous active node. */
   readonly usedLinks: ReadonlySet<string>;
   readonly takeovers: Pick<Takeovers, 'ownOrigin' | 'isLeftover'>;
 }
@@ -34,7 +34,7 @@ export interface OwnGateway {
 export type RouteComparison =
   | {
       readonly kind: 'equal';
-      /** The names of the parts that the standby has too. */
+      /** The names of the active node's routes and ip rules that the standby has too. */
       readonly present: readonly string[];
       readonly gateways: readonly OwnGateway[];
     }
@@ -42,7 +42,7 @@ export type RouteComparison =
       readonly kind: 'worse';
       /** null if the standby's last takeover has proven the path. */
       readonly finding: PathFinding | null;
-      /** Empty if it fails. */
+      /** What the standby lacks, but may get at a takeover. Empty if the path counts as failed. */
       readonly gaps: readonly Gap[];
     }
   /** The standby still has the route that the active node has lost. */
@@ -66,7 +66,7 @@ export function compareRoutes(
   }));
   const same = directions.filter((it) => isSameWay(it.route, it.own, inputs));
   const judged = directions.filter((it) => !same.includes(it)).map((it) => judge(it, inputs));
-  // `rp_filter` refuses one direction when the other has no route, so a refusal is the cause only by itself.
+  // `rp_filter` refuses one direction when the other has no route. So a refusal is reported only if there is no other cause.
   const causes = judged.filter((it) => it.own !== 'refused' || it.state !== 'fails');
   const lacking = (causes.length > 0 ? causes : judged).filter((it) => it.gap !== null);
   const findings = [
@@ -84,7 +84,10 @@ export function compareRoutes(
   };
 }
 
-/** The direction whose route the active node has lost or changed; -1 if it has both. A refusal by itself may be an operator's blackhole, so it does not count. */
+/**
+ * The index of the direction whose route the active node has lost or changed, or -1. A route that refuses packets does not
+ * count, because it may be a deliberate blackhole.
+ */
 export function lostLegOf(legs: Pair<Leg>): number {
   const isLooped = isHairpin([legs[0].result, legs[1].result]);
   return legs.findIndex(({ result, former }, at) => {
@@ -100,7 +103,7 @@ export function routeName(network: string): string {
 }
 
 interface Direction extends Leg {
-  /** The active node's. */
+  /** The active node's route. `own` is the standby's. */
   readonly route: Route;
   readonly own: RouteResult;
 }
@@ -109,11 +112,11 @@ interface JudgedDirection extends Direction {
   readonly state: PathFinding['state'] | 'works';
   /** Why it is untested. */
   readonly doubt: string;
-  /** null if keepalived.conf declares it. */
+  /** What the standby lacks. Null if keepalived.conf declares the route, so that it comes with a takeover. */
   readonly gap: Gap | null;
 }
 
-/** The standby's route, if it still leads the way that the active node had. */
+/** If the active node has lost or changed a route: the standby's route, provided that it still goes the former way. */
 function keptRouteOf(
   legs: Pair<Leg>,
   own: Pair<RouteResult>,
@@ -125,14 +128,18 @@ function keptRouteOf(
   if (leg.former !== undefined) return isSameWay(leg.former, route, inputs) ? route : null;
   const { counterparts, usedLinks } = inputs;
   const former = legs[1 - lost]!.query.link;
-  // If the route was gone before its first check, any interface that carries traffic will do. One for management will not.
+  // The former interface is unknown if the route was gone before its first check. Any interface that carries traffic then counts, which
+  // excludes a default route through a management network.
   const isWanted = route.hops.some(({ link }) =>
     former === null ? usedLinks.has(link) : link === counterparts.get(former)?.link?.name,
   );
   return isForwarded(own) && isWanted ? route : null;
 }
 
-/** Each firewall may have its own gateway for a route. With another route, it has to be the same gateway. */
+/**
+ * Whether both use the same interface. Routes with the same destination and table may have different gateways, but other routes
+ * may not.
+ */
 function isSameWay(route: Route, own: RouteResult, { counterparts }: ComparisonInputs): boolean {
   return isRoute(own) && leadAlike(route, own, (link) => counterparts.get(link)?.link?.name);
 }
@@ -149,7 +156,7 @@ export function leadAlike(
   );
 }
 
-/** keepalived adds the route at a takeover. */
+/** Whether keepalived would add the route to the standby at a takeover. */
 function isVirtual(
   { route, comesWith }: Direction,
   { layout, counterparts }: ComparisonInputs,
@@ -161,7 +168,10 @@ function isVirtual(
   return link?.isUp === true && !link.networks.includes(route.network);
 }
 
-/** A path fails only if each of its parts would. */
+/**
+ * Judges a direction that the standby routes differently. It fails only if none of the interface, route or ip rules that the
+ * active node uses could still arrive at a takeover.
+ */
 function judge(direction: Direction, inputs: ComparisonInputs): JudgedDirection {
   const { active, counterparts, layout, takeovers } = inputs;
   const { route, own, linkOrigin = 'unseen' } = direction;
