@@ -33,6 +33,51 @@ numbers), and \`zone\` in a direction that has its own. GRE keys are shown as po
 To find the client behind a public port: \`raftwall flows -p tcp --nat-address 203.0.113.1 --nat-port 61000\`.
 `;
 
+const EXPLAIN = `## Output of \`explain\`
+
+The exit code is 0 whether or not a connection would survive. Scripts read \`survives\` or \`protection\` from \`--json\`.
+The text says \`uncertain\` if a problem puts all sessions at risk. The field \`reason\` has one of these values:
+
+| reason | why the flow might not survive |
+|---|---|
+| \`ends-on-firewall\` | It starts or ends at a firewall's own address. |
+| \`nat-to-firewall\` | Its SNAT or port forward uses an [address that only one firewall has](../operations/what-survives.md#nat-addresses). |
+| \`protocol\`, \`ignored-address\`, \`ignored-endpoint\`, \`address-not-selected\`, \`zone-not-selected\` | That part of [\`capture.filter\`](config.md#capture) excludes it. |
+| \`vip-missing\` | It has NAT to a VIP that is missing in another firewall's keepalived.conf. |
+| \`proxied\` | TPROXY, REDIRECT or DNAT gives it to a program on the firewall. DNS and NTP do not lower the coverage. |
+| \`ends-on-vip\` | It ends at a program on a VIP, such as HAProxy. Such TCP connections lower the coverage if there are more than six, apart from DNS, NTP, ssh and BGP. |
+| \`timeout-policy\` | A rule gives it a [longer timeout](../operations/limits.md#state-that-a-failover-loses) than the default. |
+| \`not-admitted\` | It does not yet have the state or mark that \`capture.admit\`, \`tcpStates\` or \`marks\` requires. |
+| \`no-group\` | No traffic group selects it. |
+| \`table-full\` | raftwall's table has reached its limit. |
+| \`unreplied\` | It has had no reply yet. |
+| \`mode-none\` | Its replication mode is \`none\`. |
+| \`mode-delayed\` | Its replication mode is \`delayed\`, and the delay has not passed. |
+| \`no-standby\` | No standby is ready. |
+| \`not-on-standby\` | It is missing in the kernel of a ready standby. |
+| \`closed\` | The connection has closed, so a standby may lack its entry. That is no fault. |
+| \`firewalls-differ\` | It is replicated, but the firewalls' rules or settings [differ](../operations/differences.md). |
+| \`path-failed\` | It needs an [interface or route](../operations/path-checks.md) that fails, on its present firewall or on one that would take over. |
+| \`path-untested\` | It is unproven: a ready standby has not tested an interface or route that it needs. |
+| \`at-risk\` | It is replicated, but \`status\` reports another [risk](../operations/status.md#the-verdict), or has not checked the standby yet. |
+`;
+
+const UP = `## Output of \`up\`
+
+The exit code is 0 when the command is done or the node waits for other members, and 1 after an error. \`--json\` has these fields:
+
+| field | meaning |
+|---|---|
+| \`changed\` | Whether it has changed anything. With \`--dry-run\`: whether it would. |
+| \`state\` | \`member\` or \`waiting\` |
+| \`waitingFor\` | the ids of the members that a waiting node needs |
+| \`actions\`, \`files\` | the steps, and the changes of keepalived's files |
+| \`next\` | the steps that are left, such as \`up\` on another member |
+
+With \`--no-start\` or \`--root\`, start raftwalld on all members, run \`up\` again, and only then start keepalived.
+If the configuration is \`DIR/etc/raftwall/raftwall.yaml\`, its default paths are below DIR.
+`;
+
 const DRAIN = `## Output of \`drain\`
 
 The last line says whether the firewall can be rebooted now. The lines above it give the reasons:
@@ -63,6 +108,8 @@ export function cliReference(): string {
     '## Commands\n',
     ...commands,
     FLOWS,
+    EXPLAIN,
+    UP,
     DRAIN,
     "## conntrackd's options\n",
     'These are for existing runbooks and notify scripts. If several are given, the last one applies. Every failure exits 1.\n',

@@ -24,7 +24,8 @@ The file is UTF-8 or UTF-16 with any line ends, and has at most ${FILE_BYTES_MAX
 \`raftwall import\` writes \`FILL-IN\` where it lacks a value. The file is invalid until you have replaced each one.
 
 \`systemctl reload raftwalld\` (SIGHUP) applies \`log.level\`, \`capture.filter\`, \`sets\`, \`rules.managed\`, \`comparison.ignore\`, \`backupAddresses\`, the tokens and the
-certificates. It logs which other changed keys need a restart. A file with an error changes nothing.
+certificates. With \`peers.secretFile\`, it also applies \`cluster.members\`, \`node.listen\` and a new address in \`api.listen\`.
+It logs which other changed keys need a restart. A file with an error changes nothing.
 
 This page is generated from the code (\`npm run docs\` in \`packages/daemon\`).
 `;

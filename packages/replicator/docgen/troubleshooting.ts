@@ -11,14 +11,12 @@ Run \`raftwall status\` on any firewall. If it lists a problem, follow the remed
 
 const aboutCodes = `## Problem codes
 
-Each problem has a code, such as \`no-quorum\`. \`status\` prints a more exact remedy where it knows one.
+\`status\` prints each problem with its code, cause and remedy. It gives a more exact remedy than this list where it knows one.
 A line \`effect:\` in \`status\` is a result of the problem above it, so fix that problem first.
 
 Names with dots, such as capture.filter, are [keys of raftwall.yaml](../reference/config.md). [Concepts](../concepts.md) explains the terms.
 
-A healthy cluster has some problems for a moment, for example during an election. These are shown only if they last: most after 1 to 3 seconds, and all within 10.
-Some problems report a past event, such as \`events-lost\`. They end a minute after the last such event, and \`sync-unprotected\` ends after 5 minutes.
-A flow that is late, unprotected or refused within 4 seconds of a failover, an election or a restart raises no problem. Only the metrics count it.`;
+A problem is shown only if it lasts, at the latest after 10 seconds. One that reports a past event, such as \`events-lost\`, ends by itself within 5 minutes.`;
 
 const aboutAlerts = `## Alerts
 
@@ -34,7 +32,7 @@ const chapters = {
     '## Errors\n\nAn error means that sessions fail, that a failover now could lose some, or that a member is lost.',
   warning: '## Warnings\n\nA warning means that the cluster works, but needs attention.',
   advice:
-    "## Advice\n\nSome of these settings can break sessions at a failover, but a site may have them on purpose. So advice raises no alert and does not change the verdict of `status`. Advice appears in `health.advice`, in the metric `raftwall_advice{code,member}` and in that member's log. `doctor` shows the advice for its own machine as warnings.",
+    '## Advice\n\nSome of these settings can break sessions at a failover, but a site may have them on purpose. So advice raises no alert and does not change the verdict of `status`. `doctor` shows it as warnings.',
   doctor:
     '## Doctor only\n\n`raftwall doctor` finds these problems. They do not appear in `status`, and raise no alert.',
 };
