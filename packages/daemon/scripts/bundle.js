@@ -25,6 +25,18 @@ function chunkOf(script, lastModule) {
   return bundleOf(lastModule, `${basename(script, '.js')}-${name}`);
 }
 
+/** V8 keeps the source in memory. With a single character beyond Latin-1, it takes two bytes for each. */
+function withoutWideCharacters(code) {
+  return code.replace(
+    /[\u0100-\uffff]/g,
+    (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+function narrowChunks(_options, bundle) {
+  for (const chunk of Object.values(bundle)) chunk.code = withoutWideCharacters(chunk.code);
+}
+
 function addThread(script) {
   scripts.add(script);
   return `../${bundleOf(script)}`;
@@ -38,7 +50,7 @@ for (const script of scripts) {
     cwd: join(dist, '../../..'),
     platform: 'node',
     external: [...nativeModules, ...optionalModules],
-    plugins: [moduleUrls(addThread)],
+    plugins: [moduleUrls(addThread), { name: 'narrow-source', generateBundle: narrowChunks }],
     output: {
       // An ES module would run every getter of the built-in modules that it imports, and some of those load much code.
       format: 'cjs',

@@ -3,6 +3,7 @@ import {
   cpSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   utimesSync,
@@ -34,6 +35,13 @@ it('raftwalld runs its bundle, unless one of its packages was compiled later', (
   expect(run()).toBe('bundle');
   write('raft-ts/dist/.tsbuildinfo', '', 1);
   expect(run()).toBe('modules');
+});
+
+it('no bundle has a character that makes V8 keep its source in two bytes for each', () => {
+  const directory = join(DAEMON, 'dist/bundle');
+  const isWide = (name: string): boolean =>
+    name.endsWith('.cjs') && /[\u0100-\uffff]/.test(readFileSync(join(directory, name), 'utf8'));
+  expect(readdirSync(directory).filter(isWide)).toEqual([]);
 });
 
 it('a stack trace of the bundle names the function, and leads to its module', () => {
