@@ -19,7 +19,7 @@ type SocketPair = readonly [sender: LoopbackSocket, receiver: LoopbackSocket];
  * it is deleted (`nft flush ruleset`), while the entries stay.
  *
  * A datagram over loopback that leaves an entry proves tracking. One that leaves none proves nothing: loopback may be down,
- * filtered, exempt by `notrack` or in another zone. Then the ruleset decides.
+ * filtered, exempt by `notrack` or in another zone. Then the ruleset decides. It also spares the datagram while it does not change.
  *
  * The table of `QueueRules` enables tracking too, but filters nothing. Once it has been seen, only the operator's rules decide.
  *
@@ -34,6 +34,7 @@ export class TrackingProbe {
   readonly #batch = new CommandBatch();
   readonly #entry = new ConntrackEntry();
   #hasSeenOwnTable = false;
+  #wasTracking = true;
   #closed = false;
 
   /**
@@ -62,16 +63,23 @@ export class TrackingProbe {
    * @throws {NetlinkError} If the kernel refuses a request. @throws {ChannelClosedError} If the probe or its channel is closed.
    */
   async probe(): Promise<boolean> {
-    if (await this.#isProven()) return true;
-    if (this.#closed) throw new ChannelClosedError('tracking probe is closed');
-    // A flush may have deleted the first entry, and tracking can be enabled without a rule, for example by Open vSwitch.
-    return (await this.#rules.exist()) || (await this.#isProven());
+    this.#wasTracking = await this.#isTracking();
+    return this.#wasTracking;
   }
 
   close(): void {
     this.#closed = true;
     for (const socket of this.#sockets ?? []) socket.close();
     this.#rules.close();
+  }
+
+  async #isTracking(): Promise<boolean> {
+    this.#checkOwnTable();
+    if (!this.#closed && (await this.#rules.existUnchanged())) return true;
+    if (await this.#isProven()) return true;
+    if (this.#closed) throw new ChannelClosedError('tracking probe is closed');
+    // A flush may have deleted the first entry, and tracking can be enabled without a rule, for example by Open vSwitch.
+    return (await this.#rules.exist()) || (this.#wasTracking && (await this.#isProven()));
   }
 
   /** The table may come or go while the datagram is under way. */

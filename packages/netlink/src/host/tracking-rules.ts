@@ -1,18 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import {
-  DRILL_TABLE,
-  NFPROTO_BRIDGE,
-  NFPROTO_INET,
-  OWN_TABLE,
-  STEERING_TABLE,
-} from '../constants.ts';
+import { NFPROTO_BRIDGE, NFPROTO_INET } from '../constants.ts';
 import { LegacyIptables, NAT_TARGETS } from './legacy-iptables.ts';
 import { attribute, attributes, NftablesReader, textAttribute } from './nftables-reader.ts';
+import { isOwn, NftablesTables, type Tables } from './nftables-tables.ts';
 
 // linux/netfilter/nf_tables.h and nf_tables_compat.h.
-/** NFTA_TABLE_NAME and NFTA_RULE_TABLE. */
-const NFTA_TABLE = 1;
-const NFTA_TABLE_OWNER = 7;
 const NFTA_RULE_EXPRESSIONS = 4;
 const NFTA_LIST_ELEM = 1;
 const NFTA_EXPR_NAME = 1;
@@ -28,37 +20,41 @@ const EXTENSIONS = [
   ...['CONNMARK', 'CONNSECMARK', 'SYNPROXY', ...NAT_TARGETS],
 ];
 
-interface Tables {
-  readonly generation: number;
-  readonly hasOwn: boolean;
-  /** The tables with `flags owner`. The kernel deletes one when its program exits, without a new generation. */
-  readonly owned: number;
-}
+/** A ruleset that keeps changing, as through the elements of a set, is not worth a dump after each change. */
+const SETTLED_CHECKS = 10;
 
 /** Checks the operator's rules for one that needs connection tracking. The kernel tracks an address family as long as there is one. */
 export class TrackingRules {
   readonly #family: number;
   readonly #rules: NftablesReader;
-  readonly #tables: NftablesReader;
+  readonly #tables: NftablesTables;
   readonly #legacy: LegacyIptables;
-  #known: Tables | null = null;
+  #settling: { readonly tables: Tables; checks: number } | null = null;
   #last: { readonly tables: Tables; readonly isFound: boolean } | null = null;
 
   constructor(family: number, namespace: string | undefined) {
     this.#family = family;
     this.#rules = new NftablesReader('rules', namespace);
-    this.#tables = new NftablesReader('tables', namespace);
+    this.#tables = new NftablesTables(namespace);
     this.#legacy = new LegacyIptables(family, namespace);
   }
 
   /** One call at a time. @throws {NetlinkError} If the ruleset cannot be read. */
   async exist(): Promise<boolean> {
-    return (await this.#existInNftables()) || this.#legacy.uses(EXTENSIONS);
+    return (await this.#existInNftables(this.#tables.read())) || this.#legacy.uses(EXTENSIONS);
+  }
+
+  /** Whether nftables has such a rule, and has not changed for several calls. While that lasts, it costs one request. @throws {NetlinkError} */
+  async existUnchanged(): Promise<boolean> {
+    const tables = this.#tables.read();
+    if (this.#settling?.tables !== tables) this.#settling = { tables, checks: 0 };
+    this.#settling.checks += 1;
+    return this.#settling.checks > SETTLED_CHECKS && (await this.#existInNftables(tables));
   }
 
   /** Whether a table of `QueueRules` or of steering exists. They enable tracking too. @throws {NetlinkError} */
   hasOwnTable(): boolean {
-    return this.#readTables().hasOwn;
+    return this.#tables.read().hasOwn;
   }
 
   close(): void {
@@ -66,24 +62,8 @@ export class TrackingRules {
     this.#rules.close();
   }
 
-  /** @returns the same object until the ruleset changes */
-  #readTables(): Tables {
-    const generation = this.#tables.generation();
-    const known = this.#known?.generation === generation ? this.#known : null;
-    if (known?.owned === 0) return known;
-    let owned = 0;
-    const count = (_family: number, table: Buffer): boolean => {
-      if (attribute(table, NFTA_TABLE_OWNER)) owned += 1;
-      return false;
-    };
-    const hasOwn = this.#tables.searchNow([isOwn, count]).has(isOwn);
-    this.#known = known?.owned === owned ? known : { generation, hasOwn, owned };
-    return this.#known;
-  }
-
   /** A large ruleset takes long to dump, so it is read one page per turn of the event loop, and only when it has changed. */
-  async #existInNftables(): Promise<boolean> {
-    const tables = this.#readTables();
+  async #existInNftables(tables: Tables): Promise<boolean> {
     if (this.#last?.tables === tables) return this.#last.isFound;
     const search = this.#rules.search([(family, rule) => this.#enablesTracking(family, rule)]);
     let step = search.next();
@@ -110,13 +90,4 @@ export class TrackingRules {
   #isCoveredBy(family: number): boolean {
     return family === this.#family || family === NFPROTO_INET || family === NFPROTO_BRIDGE;
   }
-}
-
-function isOwn(family: number, tableOrRule: Buffer): boolean {
-  const name = textAttribute(tableOrRule, NFTA_TABLE);
-  return (
-    name === STEERING_TABLE ||
-    name === DRILL_TABLE ||
-    (family === NFPROTO_INET && name === OWN_TABLE)
-  );
 }

@@ -88,6 +88,27 @@ describe('TrackingProbe', () => {
     for (const probe of probes) probe.close();
   });
 
+  it('sends no datagram while a rule stays loaded, and notices a flush at once', async () => {
+    place.nft(trackIpv4);
+    const probe = open(AF_INET);
+    for (let round = 0; round < 10; round += 1) await probe.probe();
+    const execute = vi.spyOn(commands, 'execute');
+    expect(await probe.probe()).toBe(true);
+    expect(execute).not.toHaveBeenCalled();
+    place.run('nft flush ruleset');
+    expect(await probe.probe()).toBe(false);
+    probe.close();
+  });
+
+  it('sends one datagram for a family that stays untracked', async () => {
+    const probe = open(AF_INET6);
+    await probe.probe();
+    const execute = vi.spyOn(commands, 'execute');
+    expect(await probe.probe()).toBe(false);
+    expect(execute).toHaveBeenCalledTimes(1);
+    probe.close();
+  });
+
   const nft = (rule: string): string[] => [
     'nft add table inet raw',
     'nft add chain inet raw out { type filter hook output priority raw ; }',
@@ -187,21 +208,33 @@ describe('NatProbe', () => {
     expect(close).not.toHaveBeenCalled();
   });
 
-  it('asks by one socket, however often', () => {
+  it('sends one request while the ruleset does not change, and notices a change at once', () => {
+    chains();
+    chains();
     const send = vi.spyOn(NetlinkSocket.prototype, 'send');
     chains();
+    expect(send).toHaveBeenCalledTimes(1);
+    place.nft(natInet);
+    expect(chains()).toEqual({ ipv4: true, ipv6: true });
+  });
+
+  it('opens no more sockets, however often it asks', () => {
+    const send = vi.spyOn(NetlinkSocket.prototype, 'send');
     chains();
-    expect(new Set(send.mock.contexts).size).toBe(1);
+    const sockets = new Set(send.mock.contexts);
+    place.nft(natInet);
+    chains();
+    expect(new Set(send.mock.contexts)).toEqual(sockets);
   });
 
   it('does not take a page of zeros for a ruleset without chains', () => {
     vi.spyOn(NetlinkSocket.prototype, 'receive').mockReturnValueOnce(64);
-    expect(chains).toThrow('dump of the chains');
+    expect(chains).toThrow('dump of the tables');
   });
 
   it('does not take the rest of a dump that failed for the next one', () => {
     vi.spyOn(NetlinkSocket.prototype, 'receive').mockReturnValueOnce(0);
-    expect(chains).toThrow('dump of the chains');
+    expect(chains).toThrow('dump of the tables');
     place.nft(natInet);
     expect(chains()).toEqual({ ipv4: true, ipv6: true });
   });
