@@ -67,7 +67,7 @@ export { TrackAge } from './role/rank.ts';
 export { bucketOf, bucketSeed } from './steering/buckets.ts';
 export { FrameKind, frameFields, steeringEtherType } from './steering/frames.ts';
 export * from './steering/port.ts';
-export { Turns } from './tasks.ts';
+export { nextBeatMs, Turns } from './tasks.ts';
 export type * from './views/admin-port.ts';
 export type * from './views/coverage.ts';
 export { compileQuery } from './views/flow-view.ts';

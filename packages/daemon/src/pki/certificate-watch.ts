@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import type { Clock } from '@raftwall/replicator';
+import { type Clock, nextBeatMs } from '@raftwall/replicator';
 import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
 
@@ -65,7 +65,10 @@ export class CertificateWatch {
   }
 
   #schedule(): void {
-    this.#cancel = this.#dependencies.clock.setTimer(this.#options.intervalMs, () => {
+    const { clock } = this.#dependencies;
+    const nowMs = clock.nowMs();
+    const delayMs = Math.ceil(nextBeatMs(nowMs, this.#options.intervalMs) - nowMs);
+    this.#cancel = clock.setTimer(delayMs, () => {
       void this.#inTurn(() => this.#look()).then(() => {
         if (!this.#isStopped) this.#schedule();
       });

@@ -1,6 +1,7 @@
 import { AF_INET, AF_INET6, LegacyIptables, NftablesChanges } from '@raftwall/netlink';
 import { listBaseChains } from '@raftwall/netlink/internal';
 import { isOwnTable } from '../config/table-names.ts';
+import { onBeat } from '../runtime/beat.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { coalesced, inSlices, ListingBudget, PollPace } from '../runtime/pacing.ts';
 import { type ToolOutput, toolOutput } from '../runtime/tool-output.ts';
@@ -32,7 +33,7 @@ export class RulesetWatch {
   readonly #budget = new ListingBudget();
   readonly #stopped = new AbortController();
   readonly #poll = coalesced(() => this.#check());
-  readonly #timer = setInterval(this.#poll, pollMs).unref();
+  readonly #stopPolling = onBeat(pollMs, this.#poll);
   /** The changes that have not been listed. */
   #pending: { readonly firstMs: number; readonly lastMs: number } | null = null;
   #legacyDueMs = 0;
@@ -84,7 +85,7 @@ export class RulesetWatch {
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    this.#stopPolling();
     this.#stopped.abort();
     this.#listeners.clear();
     this.#changes.close();

@@ -94,6 +94,17 @@ it.each([
   },
 );
 
+it('the file is announced once a second, and keepalived need not read it more often', async () => {
+  const announce = vi.spyOn(TrackFile.prototype, 'announce');
+  const run = observed();
+  await run(1);
+  for (let second = 0; second < 10; second += 1) {
+    await run(1, { reads: false });
+    expect(await run(1)).toEqual([false, null]);
+  }
+  expect(announce).toHaveBeenCalledTimes(10);
+});
+
 it('keepalived is not blamed while an announcement hangs', async () => {
   const run = observed();
   await run(5);

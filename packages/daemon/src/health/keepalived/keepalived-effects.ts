@@ -14,6 +14,8 @@ export interface KeepalivedEffectsDependencies {
 const patienceMs = 4_000;
 /** A longer pause between two polls may have stopped keepalived too. */
 const stepMsMax = 1_000;
+/** At every second poll. */
+const announcementMs = 900;
 
 /** Something that is expected again and again. */
 class Heartbeat {
@@ -38,6 +40,7 @@ export class KeepalivedEffects {
   #last = { atMs: 0, ownReads: 0, pid: null as number | null };
   #activity: number | null = null;
   #announcement: 'none' | 'pending' | 'done' = 'none';
+  #announcedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(dependencies: KeepalivedEffectsDependencies) {
     this.#dependencies = dependencies;
@@ -75,7 +78,8 @@ export class KeepalivedEffects {
     this.#follow(script, isOpened === true);
     const hasRun = this.#hasRun(isOpened);
     if (hasRun !== null) this.#runs.note(hasRun, elapsedMs, script?.intervalMs ?? 0);
-    if (this.#announcement !== 'pending') void this.#announce();
+    const isDue = nowMs - this.#announcedAtMs >= announcementMs;
+    if (isDue && this.#announcement !== 'pending') void this.#announce(nowMs);
   }
 
   /** After an update of keepalived.conf, the older script goes on until the reload. */
@@ -103,7 +107,8 @@ export class KeepalivedEffects {
     return this.#activity === null ? null : this.#activity !== before && !this.#loaded.isRefused;
   }
 
-  async #announce(): Promise<void> {
+  async #announce(nowMs: number): Promise<void> {
+    this.#announcedAtMs = nowMs;
     this.#announcement = 'pending';
     this.#announcement = (await this.#dependencies.file.announce()) ? 'done' : 'none';
   }
