@@ -71,7 +71,7 @@ const commandChannelDefaults: CommandChannelOptions = Object.freeze({
 
 export interface DumperOptions {
   readonly namespace: string | undefined;
-  /** Pages of 32 KiB between worker and main loop; a power of two, 2 to 1024. */
+  /** Pages of 32 KiB between the thread pool and the main loop; a power of two, 2 to 1024. */
   readonly ringSlots: number;
   /** Longest time in milliseconds that the main loop is held by entries in one turn; 0.1 to 100. */
   readonly sliceMs: number;

@@ -23,7 +23,6 @@ import { HookProbes } from './hook-probes.ts';
 import { type KernelTimeouts, readKernelTimeouts } from './kernel-timeouts.ts';
 
 export interface HostKernelDependencies {
-  readonly onFailure: (error: Error) => void;
   readonly logger: Pick<Logger, 'warn'>;
 }
 
@@ -40,14 +39,13 @@ export class HostKernel {
   #dumping: Promise<unknown> = Promise.resolve();
   #probing: Promise<unknown> = Promise.resolve();
 
-  constructor(options: NetlinkKernelOptions, { onFailure, logger }: HostKernelDependencies) {
+  constructor(options: NetlinkKernelOptions, { logger }: HostKernelDependencies) {
     const place = placeOf(options);
     this.#options = options;
     this.#logger = logger;
     this.#sysctls = new ConntrackSysctls(place);
     this.#commands = new CommandSocket({ ...place, batchMessagesMax: 1 });
     this.#dumper = new Dumper(place, {
-      onFailure,
       onMalformed: () => this.onMalformed(),
       metrics: null,
     });

@@ -4,11 +4,15 @@ import type { EventFilter, NetlinkKernelOptions } from '../data-thread/kernel-op
 import { ThreadKernel } from '../data-thread/thread-kernel.ts';
 import { HostKernel, type HostKernelDependencies } from '../kernel/host-kernel.ts';
 
+interface NetlinkKernelDependencies extends HostKernelDependencies {
+  readonly onFailure: (error: Error) => void;
+}
+
 /** The whole `Kernel` port on one thread: a `HostKernel` with its `ThreadKernel`. */
 export class NetlinkKernel extends HostKernel implements Kernel {
   readonly #flows: ThreadKernel;
 
-  constructor(options: NetlinkKernelOptions, dependencies: HostKernelDependencies) {
+  constructor(options: NetlinkKernelOptions, dependencies: NetlinkKernelDependencies) {
     super(options, dependencies);
     this.#flows = new ThreadKernel(this.threadOptions, {
       onFailure: dependencies.onFailure,

@@ -115,7 +115,7 @@ it('refuses a batch of more than 256 messages', () => {
 
 it("gets no event for the delete of the main thread's tracking probe", async () => {
   inside('iptables -A FORWARD -m conntrack --ctstate ESTABLISHED');
-  const host = new HostKernel(kernelIn(namespace), { onFailure, logger: { warn: () => {} } });
+  const host = new HostKernel(kernelIn(namespace), { logger: { warn: () => {} } });
   onTestFinished(() => host.close());
   const { kernel, kinds } = await listen(host.threadOptions);
   expect((await host.hooks()).ipv4.tracks).toBe(true);

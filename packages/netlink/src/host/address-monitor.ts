@@ -1,5 +1,5 @@
 import { NetlinkError } from '../errors.ts';
-import { DatagramReader, IDLE_RECEIVE_TIMEOUT_MS } from '../reading/datagram-reader.ts';
+import { LoopReader } from '../reading/loop-reader.ts';
 import { SingleDatagram } from '../socket/datagram-source.ts';
 import { nativeBytes } from '../socket/libc.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
@@ -45,7 +45,7 @@ export type AddressChange =
 export interface AddressMonitorDependencies {
   /** Called on the main loop, in the kernel's order, once `current()` shows the change. */
   readonly onChange: (change: AddressChange) => void;
-  /** The monitor's thread died; no more changes come. */
+  /** The socket has failed; no more changes come. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -58,7 +58,7 @@ type Link = Extract<RouteMessage, { kind: 'link' }>;
 export class AddressMonitor {
   readonly #namespace: string | undefined;
   readonly #dependencies: AddressMonitorDependencies;
-  readonly #reader: DatagramReader;
+  readonly #reader: LoopReader;
   readonly #walk: RouteWalk = { malformed: 0, interrupted: false };
   #links = new Map<number, Link>();
   #addresses = new Map<string, InterfaceAddress>();
@@ -73,7 +73,6 @@ export class AddressMonitor {
       protocol: NETLINK_ROUTE,
       namespace: this.#namespace,
       receiveBufferBytes: RECEIVE_BUFFER_BYTES,
-      receiveTimeoutMs: IDLE_RECEIVE_TIMEOUT_MS,
       groups: Object.values(RouteGroup),
     });
     try {
@@ -84,15 +83,8 @@ export class AddressMonitor {
       socket.close();
       throw error;
     }
-    this.#reader = new DatagramReader(
-      {
-        script: new URL('../reading/reader-worker.js', import.meta.url),
-        data: { pace: { paceMsMin: 0, paceMsMax: 0, paceEvents: 1 } },
-        slots: RING_SLOTS,
-        slotBytes: DATAGRAM_BYTES_MAX,
-        batchMax: RING_SLOTS,
-        sliceMs: 0,
-      },
+    this.#reader = new LoopReader(
+      { paceMsMin: 0, paceMsMax: 0, paceEvents: 1 },
       {
         socket,
         handlers: {
@@ -105,6 +97,8 @@ export class AddressMonitor {
           onFailure: dependencies.onFailure,
         },
       },
+      RING_SLOTS,
+      DATAGRAM_BYTES_MAX,
     );
   }
 

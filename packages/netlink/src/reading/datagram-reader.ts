@@ -104,11 +104,6 @@ export class DatagramReader {
     this.#ring.hurry(pauses);
   }
 
-  /** Wakes a thread that waits for requests. */
-  request(): void {
-    this.#ring.request();
-  }
-
   /** Ends the thread and closes the socket. */
   async stop(): Promise<void> {
     this.#interrupt();

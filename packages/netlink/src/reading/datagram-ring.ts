@@ -16,10 +16,9 @@ const READER_IDLE = 3;
 const WRITER_WAITING = 4;
 const OVERRUNS = 5;
 const FULL_WAITS = 6;
-const REQUESTS = 7;
-const HURRIED_PAUSES = 8;
-const LOSS_ENDS = 9;
-const LOSS_END_POSITION = 10;
+const HURRIED_PAUSES = 7;
+const LOSS_ENDS = 8;
+const LOSS_END_POSITION = 9;
 const CONTROL_BYTES = 64;
 
 /** struct mmsghdr and struct iovec of a 64-bit machine. */
@@ -160,22 +159,6 @@ export class DatagramRing implements DatagramSource {
     return isHurried;
   }
 
-  /** Blocks until another request was made than the `seen` one, or the ring was stopped. @returns Their number. */
-  waitForRequest(seen: number): number {
-    Atomics.wait(this.#control, REQUESTS, seen);
-    return Atomics.load(this.#control, REQUESTS);
-  }
-
-  /** Start of a received datagram before it is published, as an offset into `view`. */
-  receivedOffset(index: number): number {
-    return this.#slot(Atomics.load(this.#control, RECEIVED) + index) * this.#slotBytes;
-  }
-
-  /** Length of a received datagram before it is published. */
-  receivedLength(index: number): number {
-    return this.#length(this.#slot(Atomics.load(this.#control, RECEIVED) + index));
-  }
-
   // Reader's side.
 
   /** Opens at most `limit` received datagrams for reading. @returns How many. */
@@ -256,18 +239,11 @@ export class DatagramRing implements DatagramSource {
     Atomics.notify(this.#control, STOP);
   }
 
-  /** Wakes a writer that waits for requests. */
-  request(): void {
-    Atomics.add(this.#control, REQUESTS, 1);
-    Atomics.notify(this.#control, REQUESTS);
-  }
-
   /** Ends every wait of the writer; `stopped` is true from now on. */
   stop(): void {
     Atomics.store(this.#control, STOP, 1);
     Atomics.notify(this.#control, STOP);
     Atomics.notify(this.#control, RELEASED);
-    this.request();
   }
 
   get stopped(): boolean {

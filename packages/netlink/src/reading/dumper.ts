@@ -6,13 +6,8 @@ import { type DumperOptions, dumperOptions } from '../options.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import { NETLINK_NETFILTER } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { DatagramReader } from './datagram-reader.ts';
+import { DumpReader } from './dump-reader.ts';
 import { type DumpFilter, writeDumpRequest, writeExpectationDumpRequest } from './dump-request.ts';
-
-/** The kernel never makes a dump's datagram longer. */
-const PAGE_BYTES = 32 * 1024;
-const REQUEST_BYTES = 64;
-const RECEIVE_TIMEOUT_MS = 100;
 
 /** How a dump went. */
 export interface DumpResult {
@@ -34,15 +29,13 @@ interface RunningDump {
 }
 
 /**
- * Dumps of the kernel's conntrack table, one at a time. The walk, nearly all of a dump's cost, happens on a thread of its
- * own; the main loop gets the entries page by page (about 150) in slices, and the kernel waits for it.
+ * Dumps of the kernel's conntrack table, one at a time. The walk, nearly all of a dump's cost, happens in Node's thread
+ * pool; the main loop gets the entries page by page (about 150) in slices, and the kernel waits for it.
  */
 export class Dumper {
-  readonly #socket: NetlinkSocket;
-  readonly #reader: DatagramReader;
+  readonly #reader: DumpReader;
   readonly #cursor: ConntrackCursor;
   readonly #metrics: NetlinkMetrics | null;
-  readonly #request = new SharedArrayBuffer(8 + REQUEST_BYTES);
   readonly #writer = new MessageWriter(0);
   #running: RunningDump | null = null;
   #finished: (() => void) | null = null;
@@ -55,40 +48,12 @@ export class Dumper {
     dependencies: {
       metrics: NetlinkMetrics | null;
       onMalformed?: () => void;
-      /** The dumper's thread died; every later dump fails. */
-      onFailure?: (error: Error) => void;
     },
   ) {
     const options = dumperOptions(given);
     this.#metrics = dependencies.metrics;
-    this.#socket = new NetlinkSocket({
-      protocol: NETLINK_NETFILTER,
-      namespace: options.namespace,
-      receiveTimeoutMs: RECEIVE_TIMEOUT_MS,
-    });
-    this.#reader = new DatagramReader(
-      {
-        script: new URL('./dump-worker.js', import.meta.url),
-        data: { request: this.#request },
-        slots: options.ringSlots,
-        slotBytes: PAGE_BYTES,
-        batchMax: 1,
-        sliceMs: options.sliceMs,
-      },
-      {
-        socket: this.#socket,
-        handlers: {
-          onDatagrams: () => this.#onPage(),
-          onOverrun: (times) => {
-            if (times > 0) this.#fail(new Error('a page of the dump was lost'));
-          },
-          onFailure: (error) => {
-            this.#close(error);
-            dependencies.onFailure?.(error);
-          },
-        },
-      },
-    );
+    const socket = new NetlinkSocket({ protocol: NETLINK_NETFILTER, namespace: options.namespace });
+    this.#reader = new DumpReader(options, socket, () => this.#onPage());
     this.#cursor = new ConntrackCursor(this.#reader.source, {
       onControl: (sequence, errno) => this.#onEnd(sequence, errno),
       onExpectation: (_, expectation) => this.#running?.onExpectation(expectation),
@@ -104,7 +69,7 @@ export class Dumper {
    *
    * @param onEntries Reads the entries of one page: `while (cursor.next()) ...`, kind `entry`; what is not read is skipped.
    * An exception from it ends the dump with that error.
-   * @throws {DumpBusyError} If a dump is running. @throws {ChannelClosedError} If the dumper is stopped or its thread died.
+   * @throws {DumpBusyError} If a dump is running. @throws {ChannelClosedError} If the dumper is stopped.
    * @throws {NetlinkError} If the kernel refuses or breaks off the dump.
    */
   dump(filter: DumpFilter, onEntries: (cursor: ConntrackCursor) => void): Promise<DumpResult> {
@@ -152,25 +117,31 @@ export class Dumper {
       };
       this.#writer.clear();
       write(this.#sequence);
-      this.#send();
+      void this.#walk(this.#running);
     });
   }
 
-  /** Ends the thread and closes the socket; a running dump fails with `ChannelClosedError`. */
+  /** Closes the socket; a running dump fails with `ChannelClosedError`. */
   async stop(): Promise<void> {
     if (this.#closed !== null) return;
-    this.#close(new ChannelClosedError('dumper is stopped'));
+    this.#closed = new ChannelClosedError('dumper is stopped');
+    this.#fail(this.#closed);
     await this.#reader.stop();
   }
 
-  #send(): void {
-    new Uint8Array(this.#request, 8).set(this.#writer.bytes.subarray(0, this.#writer.length));
-    new Int32Array(this.#request, 0, 1)[0] = this.#writer.length;
-    this.#reader.request();
+  async #walk(dump: RunningDump): Promise<void> {
+    const failure = await this.#reader
+      .walk(this.#writer.bytes.subarray(0, this.#writer.length))
+      .then(
+        () => new Error('the end of the dump was lost'),
+        (error: Error) => error,
+      );
+    if (this.#running === dump) this.#fail(failure);
   }
 
   #onPage(): void {
     const cursor = this.#cursor;
+    const { lostPages } = this.#reader;
     try {
       this.#running?.onEntries(cursor);
     } catch (error) {
@@ -179,6 +150,7 @@ export class Dumper {
     while (cursor.next()) {
       // The end of the dump lies behind whatever the owner left.
     }
+    if (this.#reader.lostPages !== lostPages) this.#fail(new Error('a page of the dump was lost'));
     this.#finished?.();
     this.#finished = null;
   }
@@ -209,13 +181,5 @@ export class Dumper {
     const running = this.#running;
     this.#running = null;
     running?.reject(error);
-  }
-
-  #close(error: Error): void {
-    this.#closed ??=
-      error instanceof ChannelClosedError
-        ? error
-        : new ChannelClosedError('the dump thread died', { cause: error });
-    this.#fail(this.#closed);
   }
 }

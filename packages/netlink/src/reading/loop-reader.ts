@@ -8,7 +8,6 @@ import { DatagramRing } from './datagram-ring.ts';
 import { loopLoad } from './loop-load.ts';
 import { receiveNow } from './receive-loop.ts';
 
-const SLOT_BYTES = 1024;
 /** A queued datagram takes more than this of the receive buffer. */
 const QUEUED_BYTES_MIN = 512;
 /** Of one turn, in which a reader that is behind searches the socket for urgent datagrams. */
@@ -41,10 +40,10 @@ export class LoopReader {
   #isReading = false;
   #isStopped = false;
 
-  /** @param slots Most datagrams of one batch. A power of two. */
-  constructor(pace: Pace, dependencies: LoopReaderDependencies, slots = 256) {
+  /** @param slots Most datagrams of one batch. A power of two. @param slotBytes The longest datagram. */
+  constructor(pace: Pace, dependencies: LoopReaderDependencies, slots = 256, slotBytes = 1024) {
     this.#slots = slots;
-    this.#ring = DatagramRing.allocate(slots, SLOT_BYTES);
+    this.#ring = DatagramRing.allocate(slots, slotBytes);
     this.#backlog = new Backlog(this.#ring, dependencies.isUrgent ?? (() => true));
     this.#pace = pace;
     this.#socket = dependencies.socket;

@@ -1,4 +1,4 @@
-import { endianness } from 'node:os';
+import { constants, endianness } from 'node:os';
 import koffi, { type KoffiFunc } from 'koffi';
 import { NetlinkError, UnsupportedPlatformError } from '../errors.ts';
 
@@ -126,6 +126,24 @@ export function receiveInBackground(fd: number, data: NativeBytes): Promise<numb
     receive.async(fd, data, data.length, 0, (error: unknown, length: number) => {
       if (error || length < 0) reject(error ?? new NetlinkError('recv', koffi.errno()));
       else resolve(length);
+    });
+  });
+}
+
+/** The same for `libc.recvmmsg`. @returns how many datagrams, or 0 if none came @throws {NetlinkError} */
+export function receiveManyInBackground(
+  fd: number,
+  headersAddress: number,
+  countMax: number,
+  flags: number,
+): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const receive = libc.recvmmsg as KoffiFunc<typeof libc.recvmmsg>;
+    receive.async(fd, headersAddress, countMax, flags, 0, (error: unknown, count: number) => {
+      if (error) reject(error);
+      else if (count >= 0) resolve(count);
+      else if (koffi.errno() === constants.errno.EAGAIN) resolve(0);
+      else reject(new NetlinkError('recvmmsg', koffi.errno()));
     });
   });
 }

@@ -38,17 +38,15 @@ describe('a thread that dies', () => {
     await listener.stop();
     await expect(listener.barrier()).rejects.toMatchObject({ code: 'NETLINK_CHANNEL_CLOSED' });
   });
+});
 
+describe('a socket that fails', () => {
   it('fails the running dump and every later one', async () => {
     const descriptor = nextDescriptor();
-    const failures: Error[] = [];
-    const onFailure = (error: Error) => void failures.push(error);
-    const dumper = new Dumper({}, { metrics: null, onFailure });
+    const dumper = new Dumper({}, { metrics: null });
     spoil(descriptor);
-    const closed = { code: 'NETLINK_CHANNEL_CLOSED' };
-    await expect(dumper.dump({}, () => undefined)).rejects.toMatchObject(closed);
-    await expect(dumper.dump({}, () => undefined)).rejects.toMatchObject(closed);
-    expect(failures).toHaveLength(1);
+    await expect(dumper.dump({}, () => undefined)).rejects.toThrow('send: ENOTSOCK');
+    await expect(dumper.dump({}, () => undefined)).rejects.toThrow('send: ENOTSOCK');
     await dumper.stop();
   });
 });

@@ -120,14 +120,10 @@ describe('DatagramRing', () => {
     expect(ring.overruns()).toBe(1);
   });
 
-  it('does not wait for requests or room once it is stopped', () => {
+  it('does not pause once it is stopped', () => {
     const ring = DatagramRing.allocate(4, 64);
-    const seen = ring.waitForRequest(-1);
-    ring.request();
-    expect(ring.waitForRequest(seen)).toBe(seen + 1);
     ring.stop();
     expect(ring.stopped).toBe(true);
-    expect(ring.waitForRequest(seen + 1)).toBe(seen + 2);
     ring.pause(10_000);
   });
 });
