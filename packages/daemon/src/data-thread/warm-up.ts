@@ -18,6 +18,14 @@ type Settings = Extract<ToDataThread, { kind: 'settings' }>['settings'];
 const [rounds, roundsPerCommit] = [400, 25];
 const nodes = ['active', 'standby'];
 
+/** With the usual caches, the two loops would leave 12 MiB of garbage. */
+class SmallLoop extends DataLoop {
+  protected override readonly setup = {
+    cacheSizes: { commits: 1 << 12, newEntries: 1 << 12, pendingRecords: 1 << 12 },
+    random: Math.random,
+  };
+}
+
 /**
  * Runs synthetic flows between two data loops of its own, so that V8 has compiled the code of both roles before the first burst. They share
  * nothing with the real one, and have no sockets.
@@ -35,7 +43,7 @@ export async function warmUp(
   const events: Uint8Array[] = [];
   const loops: DataLoop[] = nodes.map(
     (node, at) =>
-      new DataLoop({
+      new SmallLoop({
         ...real,
         kernel: kernels[at]!,
         replyQueue: kernels[at]!.replyQueue,
@@ -86,7 +94,6 @@ function startOf(real: ReplicatorOptions, at: number): ToDataThread[] {
     replication: { ...real.replication!, default: hasSync(real) ? 'sync' : 'async', rules: [] },
   };
   const peers = [nodes[1 - at]!];
-  // V8 discards compiled code when it meets an object with other properties, so these have all, in the node's order.
   const group: Required<Settings['groups'][number]> = {
     mode: at === 0 ? 'active' : 'standby',
     epoch: 1,

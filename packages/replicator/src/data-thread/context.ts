@@ -16,6 +16,7 @@ import { NodeFeed } from './node-feed.ts';
 import type { Role } from './planner/plan-facts.ts';
 import { GenerationClock } from './records/generation-clock.ts';
 import { PendingRecords } from './records/pending-records.ts';
+import { inOneShape, startSettings } from './settings.ts';
 import type { DataSetup } from './setup.ts';
 
 export interface DataPorts {
@@ -37,10 +38,6 @@ export interface DataPorts {
 type OnEntry = (entry: FlowFields, group: number, position: number) => void;
 
 const clashedMs = 5_000;
-const idle: GroupSettings = {
-  ...{ mode: 'blocked', epoch: 0, active: null },
-  ...{ isMaster: false, forwards: false, isTableFull: false },
-};
 
 /** The state that the parts of the data thread share. */
 export class DataContext {
@@ -97,20 +94,16 @@ export class DataContext {
     this.deadlineMs = replication.syncDeadlineMs;
     this.nowMs = ports.clock.nowMs();
     this.selectors = new GroupSelectors(groups);
-    this.settings = {
-      ...{ number: 0, firewalls: 1, isSteered: false, peers: [], standbys: [] },
-      ...{ hasQuorum: false, isInSync: false, needsLog: true },
-      ...{ timeouts: options.applier, groups: groups.map(() => idle) },
-    };
+    this.settings = startSettings(options);
   }
 
   setSettings(settings: DataSettings): void {
     for (const [at, { hasTenure }] of this.settings.groups.entries())
       if (!hasTenure) this.#tenureSinceMs[at] = this.ports.clock.nowMs();
     this.feed.young.releaseAll();
-    this.settings = settings;
+    this.settings = inOneShape(settings);
     this.generations.memberNumber = settings.number;
-    this.timeouts.ofKernel = settings.timeouts;
+    this.timeouts.ofKernel = this.settings.timeouts;
   }
 
   reconfigure({ domain, capture, replication = replicationDefaults }: ReplicatorOptions): void {
