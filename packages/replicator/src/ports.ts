@@ -19,6 +19,9 @@ export interface KernelEntryCursor {
   readonly entry: FlowFields;
 }
 
+/** Long work calls it after each slice of time, and waits for the pause that it may return. */
+export type Rest = () => Promise<void> | undefined;
+
 /** Reads a page before it returns; with a promise, the next page waits until that has resolved. */
 export type PageReader = (page: KernelEntryCursor) => void | Promise<void>;
 
@@ -89,6 +92,7 @@ export interface Kernel {
   dump(
     onPage: PageReader,
     filter?: { readonly unreplied: boolean },
+    rest?: Rest,
   ): Promise<{ interrupted: boolean }>;
   /** Reads the expectations of all helpers; the cell is reused. */
   dumpExpectations(found: (expectation: ExpectationFields) => void): Promise<void>;

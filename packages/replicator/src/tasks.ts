@@ -88,11 +88,17 @@ export class Tasks {
 
 /** Work of which only one piece may be under way: whoever comes meanwhile waits, in order. */
 export class Turns {
+  /** The pieces that have yet to begin. */
+  waiting = 0;
   #tail: Promise<unknown> = Promise.resolve();
 
   /** Runs `work` when it is its turn; resolves or rejects as it does. */
   take<T>(work: () => Promise<T>): Promise<T> {
-    const turn = this.#tail.then(work);
+    this.waiting += 1;
+    const turn = this.#tail.then(() => {
+      this.waiting -= 1;
+      return work();
+    });
     this.#tail = turn.catch(() => undefined);
     return turn;
   }

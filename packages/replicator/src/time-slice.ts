@@ -1,5 +1,5 @@
 import type { FlowTable } from '@raftwall/flow-table';
-import type { Clock } from './ports.ts';
+import type { Clock, Rest } from './ports.ts';
 
 const pageRows = 256;
 
@@ -7,9 +7,11 @@ const pageRows = 256;
 export class TimeSlice {
   readonly #lengthMs: number;
   readonly #clock: Pick<Clock, 'nowMs' | 'defer'>;
+  readonly rest: Rest | undefined;
   #startMs: number;
 
-  constructor(lengthMs: number, clock: Pick<Clock, 'nowMs' | 'defer'>) {
+  constructor(lengthMs: number, clock: Pick<Clock, 'nowMs' | 'defer'>, rest?: Rest) {
+    this.rest = rest;
     this.#lengthMs = lengthMs;
     this.#clock = clock;
     this.#startMs = clock.nowMs();
@@ -33,12 +35,12 @@ export class TimeSlice {
     }
   }
 
-  /** Begins anew in the next turn of the loop. */
+  /** Begins the next slice after a rest, or in the next turn of the loop. */
   async next(): Promise<void> {
     const clock = this.#clock;
-    await new Promise<void>((resolve) =>
-      clock.defer ? clock.defer(resolve) : setImmediate(resolve),
-    );
+    const nextTurn = (): Promise<void> =>
+      new Promise((resolve) => (clock.defer ? clock.defer(resolve) : setImmediate(resolve)));
+    await (this.rest?.() ?? nextTurn());
     this.#startMs = this.#clock.nowMs();
   }
 }

@@ -10,7 +10,13 @@ import {
   SysctlError,
   undeliveredPackets,
 } from '@raftwall/netlink';
-import { type KernelHooks, type PageReader, syntheticDestination } from '@raftwall/replicator';
+import {
+  type KernelHooks,
+  type PageReader,
+  type Rest,
+  syntheticDestination,
+  Turns,
+} from '@raftwall/replicator';
 import {
   type NetlinkKernelOptions,
   placeOf,
@@ -36,7 +42,8 @@ export class HostKernel {
   readonly #dumper: Dumper;
   readonly #sysctls: ConntrackSysctls;
   readonly #probes: HookProbes;
-  #dumping: Promise<unknown> = Promise.resolve();
+  /** One dump at a time. */
+  readonly #dumps = new Turns();
   #probing: Promise<unknown> = Promise.resolve();
 
   constructor(options: NetlinkKernelOptions, { logger }: HostKernelDependencies) {
@@ -99,11 +106,16 @@ export class HostKernel {
     }
   }
 
-  async dump(onPage: PageReader, filter: DumpFilter = {}): Promise<{ interrupted: boolean }> {
+  async dump(
+    onPage: PageReader,
+    filter: DumpFilter = {},
+    rest?: Rest,
+  ): Promise<{ interrupted: boolean }> {
     const delivery = new DumpDelivery(onPage);
     try {
       const take = (cursor: ConntrackCursor): void => delivery.take(cursor);
-      const result = await this.#inTurn(() => this.#dumper.dump(filter, take));
+      const restIfAlone: Rest = () => (this.#dumps.waiting === 0 ? rest?.() : undefined);
+      const result = await this.#dumps.take(() => this.#dumper.dump(filter, take, restIfAlone));
       await delivery.done();
       return result;
     } catch (error) {
@@ -117,7 +129,7 @@ export class HostKernel {
     const take = (cursor: ConntrackCursor): void => {
       while (cursor.next()) visit(cursor.entry);
     };
-    await this.#inTurn(() => this.#dumper.dump({}, take));
+    await this.#dumps.take(() => this.#dumper.dump({}, take));
   }
 
   /** The caller stops it. */
@@ -125,15 +137,8 @@ export class HostKernel {
     return new EntryLookup(placeOf(this.#options));
   }
 
-  /** One dump at a time; whoever comes meanwhile waits. */
-  #inTurn<T>(dump: () => Promise<T>): Promise<T> {
-    const turn = this.#dumping.then(dump);
-    this.#dumping = turn.catch(() => undefined);
-    return turn;
-  }
-
   async dumpExpectations(found: (expectation: ExpectationFields) => void): Promise<void> {
-    await this.#inTurn(() => this.#dumper.dumpExpectations(found));
+    await this.#dumps.take(() => this.#dumper.dumpExpectations(found));
   }
 
   count(): number {

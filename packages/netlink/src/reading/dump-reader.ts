@@ -7,6 +7,9 @@ import { DatagramRing } from './datagram-ring.ts';
 /** The kernel never makes a dump's datagram longer. */
 const PAGE_BYTES = 32 * 1024;
 
+/** Called before each slice of a dump. The dump waits for the pause that it may return. */
+export type DumpRest = () => Promise<void> | undefined;
+
 /** Has Node's thread pool walk a dump. The kernel fills one half of a ring while the event loop reads the other. */
 export class DumpReader {
   readonly #socket: NetlinkSocket;
@@ -38,10 +41,10 @@ export class DumpReader {
   }
 
   /** Sends the request after all earlier walks, and delivers every page of the answer. @throws {NetlinkError} */
-  walk(request: Uint8Array): Promise<void> {
+  walk(request: Uint8Array, rest?: DumpRest): Promise<void> {
     const copy = nativeBytes(request.length);
     copy.set(request);
-    const walk = this.#lastWalk.then(() => this.#walk(copy));
+    const walk = this.#lastWalk.then(() => this.#walk(copy, rest));
     this.#lastWalk = walk.catch(() => undefined);
     return walk;
   }
@@ -54,12 +57,12 @@ export class DumpReader {
   }
 
   /** The kernel queues the next page whenever one is received, so the socket is empty only at the end of the dump. */
-  async #walk(request: Uint8Array): Promise<void> {
+  async #walk(request: Uint8Array, rest: DumpRest | undefined): Promise<void> {
     if (this.#ring.stopped) return;
     await sendInBackground(this.#socket.fd, request, request.length);
     let count: number;
     do {
-      const [receiving, delivering] = [this.#receive(), this.#deliver()];
+      const [receiving, delivering] = [this.#receive(), this.#deliver(rest)];
       await Promise.allSettled([receiving, delivering]);
       count = await receiving;
       this.#ring.publish(count);
@@ -72,10 +75,10 @@ export class DumpReader {
     return receiveManyInBackground(this.#socket.fd, ring.writeAddress(), slots, MSG_DONTWAIT);
   }
 
-  async #deliver(): Promise<void> {
+  async #deliver(rest: DumpRest | undefined): Promise<void> {
     const ring = this.#ring;
     while (!ring.stopped && ring.open(1) > 0) {
-      await setImmediate();
+      await (rest?.() ?? setImmediate());
       const sliceEndMs = performance.now() + this.#sliceMs;
       do {
         this.#onPage();

@@ -6,7 +6,7 @@ import { type DumperOptions, dumperOptions } from '../options.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import { NETLINK_NETFILTER } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { DumpReader } from './dump-reader.ts';
+import { DumpReader, type DumpRest } from './dump-reader.ts';
 import { type DumpFilter, writeDumpRequest, writeExpectationDumpRequest } from './dump-request.ts';
 
 /** How a dump went. */
@@ -24,6 +24,7 @@ interface RunningDump {
   readonly malformedBefore: number;
   readonly onEntries: (cursor: ConntrackCursor) => void;
   readonly onExpectation: (expectation: ConntrackExpectation) => void;
+  readonly rest?: DumpRest | undefined;
   readonly resolve: (result: DumpResult) => void;
   readonly reject: (error: Error) => void;
 }
@@ -69,16 +70,21 @@ export class Dumper {
    *
    * @param onEntries Reads the entries of one page: `while (cursor.next()) ...`, kind `entry`; what is not read is skipped.
    * An exception from it ends the dump with that error.
+   * @param rest Slows the dump down.
    * @throws {DumpBusyError} If a dump is running. @throws {ChannelClosedError} If the dumper is stopped.
    * @throws {NetlinkError} If the kernel refuses or breaks off the dump.
    */
-  dump(filter: DumpFilter, onEntries: (cursor: ConntrackCursor) => void): Promise<DumpResult> {
+  dump(
+    filter: DumpFilter,
+    onEntries: (cursor: ConntrackCursor) => void,
+    rest?: DumpRest,
+  ): Promise<DumpResult> {
     const { zone } = filter;
     if (zone !== undefined && !(zone >= 1 && zone <= 65_535)) {
       return Promise.reject(new NetlinkOptionError('zone', '1 to 65535', zone));
     }
     const write = (sequence: number): void => writeDumpRequest(this.#writer, sequence, filter);
-    return this.#start(write, { onEntries, onExpectation: () => undefined }, zone);
+    return this.#start(write, { onEntries, onExpectation: () => undefined, rest }, zone);
   }
 
   /**
@@ -95,7 +101,7 @@ export class Dumper {
 
   #start(
     write: (sequence: number) => void,
-    handlers: Pick<RunningDump, 'onEntries' | 'onExpectation'>,
+    handlers: Pick<RunningDump, 'onEntries' | 'onExpectation' | 'rest'>,
     zone: number | null = null,
   ): Promise<DumpResult> {
     if (this.#closed !== null) return Promise.reject(this.#closed);
@@ -131,7 +137,7 @@ export class Dumper {
 
   async #walk(dump: RunningDump): Promise<void> {
     const failure = await this.#reader
-      .walk(this.#writer.bytes.subarray(0, this.#writer.length))
+      .walk(this.#writer.bytes.subarray(0, this.#writer.length), dump.rest)
       .then(
         () => new Error('the end of the dump was lost'),
         (error: Error) => error,

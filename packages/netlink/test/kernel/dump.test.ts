@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ConntrackAttribute, ConntrackEntry, Dumper, Protocol } from '@raftwall/netlink';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { setTuples } from '../support/entries.ts';
@@ -56,6 +57,19 @@ describe('Dumper', () => {
     expect(pages).toBeGreaterThan(100);
     expect(turns).toBeGreaterThan(3);
     expect(metrics.count('dumpedEntries')).toBe(FLOWS);
+  });
+
+  it('delivers nothing during a rest, and all entries afterwards', async () => {
+    let pages = 0;
+    const pagesAroundRests = [];
+    const rest = () => {
+      if (pagesAroundRests.length >= 3) return undefined;
+      const before = pages;
+      return sleep(20).then(() => void pagesAroundRests.push([before, pages]));
+    };
+    const { entries } = await dumper.dump({}, () => void pages++, rest);
+    expect(entries).toBe(FLOWS);
+    expect(pagesAroundRests.map(([before, after]) => after - before)).toEqual([0, 0, 0]);
   });
 
   it('skips the family that was not asked for', async () => {

@@ -49,11 +49,11 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   }
 
   override async run(observer: DumpObserver | null): Promise<void> {
-    const { kernel, capture, applier, isOver } = this.context;
+    const { kernel, capture, applier, slice, isOver } = this.context;
     this.digest = null;
     await super.run(observer);
     if (this.context.isPartial)
-      await kernel.dump((page) => this.#onUnreplied(page), { unreplied: true });
+      await kernel.dump((page) => this.#onUnreplied(page), { unreplied: true }, slice.rest);
     while (this.#gone.count > 0 && !isOver()) await this.#reportGone(this.#gone.takePage());
     // Their next packets create new entries, with a NAT address that works here.
     while (this.#stranded.count > 0 && applier.writesKernel && !isOver()) {

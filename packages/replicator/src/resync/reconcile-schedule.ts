@@ -30,13 +30,13 @@ export class ReconcileSchedule {
   }
 
   /** A round is due now; nobody waits for it. */
-  request(reason: string, purpose: Purpose = 'repair'): void {
+  request(reason: string, purpose: Purpose = 'repair', isPeriodic = false): void {
     if (this.#stopped) return;
     const { reconciler, clock, logger } = this.#context;
     this.#lastMs = clock.nowMs();
     this.#due = null;
     void reconciler
-      .run(reason, purpose)
+      .run(reason, purpose, isPeriodic)
       .catch((error) => logger.error({ err: error, reason }, 'A resync failed'));
   }
 
@@ -51,9 +51,14 @@ export class ReconcileSchedule {
     this.#endExtensions(isMaster);
     if (reconciler.progress !== null) return;
     const sinceMs = clock.nowMs() - Math.max(this.#lastMs, reconciler.endedAtMs);
-    if (this.#isBackgroundDue(sinceMs))
-      this.request('background', reconciler.needsDump || this.#due !== null ? 'repair' : 'partial');
-    else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
+    if (this.#isBackgroundDue(sinceMs)) {
+      const isPeriodic = this.#due === null;
+      this.request(
+        'background',
+        isPeriodic && !reconciler.needsDump ? 'partial' : 'repair',
+        isPeriodic,
+      );
+    } else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
     else if (sinceMs >= roomIntervalMs && room.refused && room.capacity) this.request('room');
     // Closed flows would return to the log if this node took over first.
     else if (this.#isCleaningDue) this.request('cleaning');

@@ -16,6 +16,7 @@ import { FullPace } from './full-pace.ts';
 import { Inspection } from './inspection.ts';
 import { type ResyncCounts, reportResync } from './resync-report.ts';
 import type { DumpObserver, Scan, Truth } from './scan.ts';
+import { Spreading } from './spreading.ts';
 import { StandbyScan } from './standby-scan.ts';
 
 export interface ReconcileResult extends ResyncCounts {
@@ -59,7 +60,7 @@ export class Reconciler {
   hasCopiesLeft = false;
   /** Of the running scan, until its repairs are done. */
   progress: (Scan['progress'] & { readonly reason: string }) | null = null;
-  /** When the last resync ended. */
+  /** When the last resync would have ended without its rests. */
   endedAtMs = 0;
   readonly pace: FullPace;
   readonly #context: Context;
@@ -69,6 +70,8 @@ export class Reconciler {
   readonly #touched = new KeyMemory(touchedMax);
   /** Rounds that wait for the one that runs, at most one of each purpose. */
   readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
+  /** The next round is only wanted by the schedule, so it may take its time. */
+  #isPeriodic = false;
   /** Those that no round has ended. */
   #extensions: Extensions = 'all';
   /** `Applier.enqueued` at the start of the last round. */
@@ -132,7 +135,8 @@ export class Reconciler {
    *
    * @returns what it found, or null if neither side may be repaired now.
    */
-  run(reason: string, purpose: Purpose): Promise<ReconcileResult | null> {
+  run(reason: string, purpose: Purpose, isPeriodic = false): Promise<ReconcileResult | null> {
+    this.#isPeriodic = isPeriodic && this.#waiting.size === 0;
     const waiting = this.#waiting.get(purpose);
     if (waiting !== undefined) return waiting;
     const round = this.#context.rounds.take(async () => {
@@ -155,8 +159,9 @@ export class Reconciler {
     const isSameMode = applier.watchMode();
     const isOver = (): boolean => this.#touched.isFull || (truth !== 'none' && !isSameMode());
     const isPartial = purpose === 'partial';
+    const spreading = new Spreading(clock, () => this.#mayRest && !isOver());
     const [scan, observer] = [
-      this.#makeScan(truth, purpose, isOver),
+      this.#makeScan(truth, purpose, isOver, spreading),
       isPartial ? null : observe(truth),
     ];
     if (purpose === 'repair') this.pace.begin();
@@ -174,7 +179,7 @@ export class Reconciler {
       // A row that is being written would look like a difference.
       await applier.drained();
       await scan.run(observer);
-      const durationMs = clock.nowMs() - startMs;
+      const durationMs = clock.nowMs() - startMs - spreading.restedMs;
       await scan.finishRepairs();
       const { counts, isUnfinished, isUnclean } = scan;
       const result = { reason, truth, ...counts, isUnfinished, isUnclean, durationMs };
@@ -195,9 +200,16 @@ export class Reconciler {
       this.progress = null;
       this.#touched.clear();
       dataThread.watch(false);
-      if (truth !== 'none') this.endedAtMs = clock.nowMs();
+      if (truth !== 'none') this.endedAtMs = clock.nowMs() - spreading.restedMs;
       dispatch({ kind: 'poll' });
     }
+  }
+
+  /** Nothing waits for the running round, and no difference is known. */
+  get #mayRest(): boolean {
+    const { rounds, applier, hasGap } = this.#context;
+    if (!this.#isPeriodic || rounds.waiting > 0 || this.last?.isUnfinished) return false;
+    return this.losses === this.resyncedLosses && !applier.isBehind && !hasGap();
   }
 
   /** A whole resync is done, in one role. The flows that only this kernel had are on their way to the log. */
@@ -213,9 +225,9 @@ export class Reconciler {
     publish();
   }
 
-  #makeScan(truth: Truth, purpose: Purpose, isOver: () => boolean): Scan {
+  #makeScan(truth: Truth, purpose: Purpose, isOver: () => boolean, { rest }: Spreading): Scan {
     const { clock, applier, capture, forwarders, options, isForwarding } = this.#context;
-    const slice = new TimeSlice(options.reconciler.sliceMs, clock);
+    const slice = new TimeSlice(options.reconciler.sliceMs, clock, rest);
     const isShared = capture.running ? forwarders.isShared : isForwarding();
     const shared = {
       ...this.#context,

@@ -11,7 +11,7 @@ import { sameKey } from '../flows/flow-place.ts';
 import type { KeyMemory } from '../flows/key-memory.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { checksWindows } from '../flows/tcp-tracking.ts';
-import type { KernelEntryCursor } from '../ports.ts';
+import type { KernelEntryCursor, PageReader } from '../ports.ts';
 import { readEvents } from '../tasks.ts';
 import type { TimeSlice } from '../time-slice.ts';
 import { FlowKeyList } from './flow-key-list.ts';
@@ -82,7 +82,8 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     if (this.context.isPartial) return await this.#lookUpNear();
     let isDumpWhole = false;
     try {
-      await kernel.dump((page) => (isOver() ? undefined : this.#onPage(page, observer)));
+      const onPage: PageReader = (page) => (isOver() ? undefined : this.#onPage(page, observer));
+      await kernel.dump(onPage, { unreplied: false }, slice.rest);
       // The dump has made the kernel destroy its expired entries.
       await readEvents(kernel, this.context.clock);
       await this.afterDump();
@@ -146,6 +147,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
       for (const slot of flows.map((it) => table.find(it)))
         if (slot >= 0) this.#onRow(slot, isWhole);
       await this.afterPage();
+      if (slice.isOver) await slice.next();
     }
   }
 
