@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { ArrivalQueue, Clock, ReplyQueue } from '@raftwall/replicator';
 import { nameThread } from '../runtime/process-name.ts';

@@ -51,7 +51,8 @@ export class FlowKeyProbe {
   /** Writes the packed key at `offset`; returns the offset behind it. */
   write(view: DataView, offset: number): number {
     const { words, length } = this;
-    for (let word = 0; word < length; word += 1) view.setInt32(offset + 4 * word, words[word]!);
+    // With one unsigned value from 2^31 on, V8 stops inlining the call.
+    for (let word = 0; word < length; word += 1) view.setInt32(offset + 4 * word, words[word]! | 0);
     return offset + 4 * length;
   }
 

@@ -63,8 +63,8 @@ export class KernelWriter {
   /** Writes the records that wait, for one turn. Those that are left become the backlog, which newer records overtake. */
   async writeRecords(): Promise<void> {
     const { records, options, ports } = this.#context;
-    if (!options.applier.writesKernel) records.unwritten.clear();
-    const waiting = inWriteOrder(records.unwritten);
+    if (!options.applier.writesKernel) records.unwritten.take();
+    const waiting = inWriteOrder(records.unwritten.list());
     const endMs = ports.clock.nowMs() + turnMs;
     let start = 0;
     for (; start < waiting.length && ports.clock.nowMs() < endMs; start += recordsMax)

@@ -310,6 +310,6 @@ export class LocalEvents {
     if (mode !== 'active') context.feed.hasUnreported = true;
     else if (isReported && !context.records.unwritten.has(record)) record.reportedIn = epoch;
     if (isUrgent || !context.logs(record.group)) context.records.unsent.add(record);
-    else if (context.settings.commitsRarely) this.#reports.gathered.add(record);
+    else if (context.settings.commitsRarely) context.records.gathered.add(record);
   }
 }

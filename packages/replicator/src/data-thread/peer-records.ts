@@ -45,10 +45,11 @@ export class PeerRecords {
   onState(message: DataMessage): void {
     const [outcomes, groups]: [Outcome[], number[]] = [[], []];
     const reader = this.#reader.reset(message.body);
+    const hasWaited = this.#context.generations.ageMs(message.clock) >= repeatMs;
     while (outcomes.length < recordsMax && reader.next()) {
       const group = this.#context.groupOf(reader.flow);
       groups.push(group);
-      outcomes.push(this.#take(message, reader, group));
+      outcomes.push(this.#take(message, reader, group, hasWaited));
     }
     this.#isUrged ||= (message.flags & MessageFlag.urgent) !== 0;
     this.#unanswered.push({ message, outcomes, groups, dueMs: this.#context.nowMs + repeatMs });
@@ -96,6 +97,7 @@ export class PeerRecords {
     message: DataMessage,
     { flow, tag, value: revision }: RecordReader,
     group: number,
+    hasWaited: boolean,
   ): Outcome {
     const context = this.#context;
     const { records, options } = context;
@@ -103,8 +105,7 @@ export class PeerRecords {
     if (group < 0 || !(isInjectable(flow) || isClosingTcp(flow))) return WriteResult.obsolete;
     if (!options.applier.writesKernel || !Number.isSafeInteger(tag)) return WriteResult.later;
     // Its timeout would hide newer packets. The log has the change by now, or the sender repeats it.
-    if (tag <= 0 && flow.protocol !== Protocol.tcp && this.#hasWaited(message))
-      return WriteResult.later;
+    if (tag <= 0 && flow.protocol !== Protocol.tcp && hasWaited) return WriteResult.later;
     const known = records.find(this.#key.set(flow));
     if (context.isRevoked(this.#key, group)) return WriteResult.revoked;
     if (known === undefined && this.#isOwnEcho(flow, tag, group)) return WriteResult.later;
@@ -138,7 +139,7 @@ export class PeerRecords {
     record.isProposed ||= isFromActive;
     record.noteChange(context.nowMs, repeatMs);
     // A message that has waited may be from the sender's earlier epoch.
-    const isProposed = record.source === 'active' && isFromActive && !this.#hasWaited(message);
+    const isProposed = record.source === 'active' && isFromActive && !hasWaited;
     if (isProposed && !record.isLocal) record.reportedIn = epoch;
     record.result = WriteResult.later;
     records.unwritten.add(record);
@@ -153,10 +154,6 @@ export class PeerRecords {
     if (!generations.isOwn(-tag)) return false;
     if (generations.isBeforeStart(-tag)) return hasResumed === true;
     return generations.ageMs(-tag) < this.#context.tenureMs(group);
-  }
-
-  #hasWaited({ clock }: DataMessage): boolean {
-    return this.#context.generations.ageMs(clock) >= repeatMs;
   }
 
   /** @returns null if the sender has yet to apply a commit of the key, or this node has */

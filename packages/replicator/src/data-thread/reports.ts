@@ -19,8 +19,6 @@ const gatherMs = 25;
 
 /** Sends pending records to the other firewalls, repeats them until the active node has them, and removes them when the log does. */
 export class Reports {
-  /** The active node's closes and marks, or a steering owner's closes. The first after a silence leaves at once. */
-  readonly gathered = new Set<Pending>();
   readonly #context: DataContext;
   readonly #peers: Peers;
   #gatheredDueMs = 0;
@@ -37,16 +35,15 @@ export class Reports {
     if (context.nowMs >= this.#gatheredDueMs) this.#sendGathered();
     if (records.unsent.size === 0) return;
     const due: Pending[] = [];
-    for (const record of records.unsent) {
+    for (const record of records.unsent.take()) {
       const isOver = record.phase === TcpState.lastAck || record.entry === 'deleted';
       if (context.logs(record.group)) {
         if (!isOver) due.push(record);
       } else if (record.phase > TcpState.established && context.leavesToLog(record.group))
-        this.gathered.add(record);
+        records.gathered.add(record);
       else due.push(record);
       if (!context.isActive(record.group)) feed.counts.relayed += 1;
     }
-    records.unsent.clear();
     this.#sendToAll(due);
   }
 
@@ -57,15 +54,17 @@ export class Reports {
 
   /** The record is about to be replaced. */
   sendLast(record: Pending): void {
-    if (this.#context.records.unsent.has(record)) this.send();
-    if (this.gathered.has(record)) this.#sendGathered();
+    const { unsent, gathered } = this.#context.records;
+    if (unsent.has(record)) this.send();
+    if (gathered.has(record)) this.#sendGathered();
   }
 
   /** The traffic has left this active node. The next activation may overtake its last batch, so the closes in that are sent directly. */
   handOver(group: number): void {
-    this.#context.records.forEach((record) => {
+    const { records } = this.#context;
+    records.forEach((record) => {
       if (record.group === group && record.isLocal && record.phase > TcpState.established)
-        this.gathered.add(record);
+        records.gathered.add(record);
     });
     this.#sendGathered();
   }
@@ -115,10 +114,9 @@ export class Reports {
 
   /** Only the active node needs the closes of a steering owner. */
   #sendGathered(): void {
-    if (this.gathered.size === 0) return;
-    const { settings, nowMs } = this.#context;
-    const due = [...this.gathered].filter((it) => !it.isRemoved && !it.isCovered);
-    this.gathered.clear();
+    const { records, settings, nowMs } = this.#context;
+    if (records.gathered.size === 0) return;
+    const due = records.gathered.take().filter((it) => !it.isCovered);
     this.#gatheredDueMs = nowMs + (settings.isSteered ? gatherMs : repeatMs);
     for (const group of settings.groups.keys()) {
       const own = due.filter((it) => it.group === group);
@@ -131,6 +129,7 @@ export class Reports {
     const { nowMs, settings } = this.#context;
     const isOver = record.phase > TcpState.established || record.entry === 'deleted';
     const limitMs = isOver ? closeAgeMsMax : ageMsMax;
+    if (nowMs - record.changedAtMs <= limitMs / 2) return false;
     // This kernel may be the only one that has the flow. Or the former active node's create may still be committed.
     const waits = !isOver || (record.isProposed && !record.isLogged);
     const { mode, active } = this.#context.role(record.group);

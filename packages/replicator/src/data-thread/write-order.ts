@@ -6,8 +6,8 @@ import type { Pending } from './records/pending-records.ts';
  * If the kernel cannot take all records at once, new ones come before the backlog. In both, TCP comes before other protocols, because
  * a lost entry ends a TCP connection. Otherwise the records keep their order, so that a close precedes the next use of its NAT port.
  */
-export function inWriteOrder(unwritten: ReadonlySet<Pending>): Pending[] {
-  if (unwritten.size <= recordsMax) return [...unwritten];
+export function inWriteOrder(unwritten: Pending[]): Pending[] {
+  if (unwritten.length <= recordsMax) return unwritten;
   const newTcp: Pending[] = [];
   const newOthers: Pending[] = [];
   const oldTcp: Pending[] = [];

@@ -93,18 +93,17 @@ function wasReplaced(wanted: Wanted, entry: FlowFields, role: Role): boolean {
 }
 
 /** The connection began in this kernel before the daemon started. So an entry that packets have made is of it, or of a later one. */
-function isOfEarlierRun({ record, isOwn, ageMs }: Wanted, { uptimeMs }: Role): boolean {
-  return !record!.isLogged && isOwn && ageMs > uptimeMs;
+function isOfEarlierRun(wanted: Wanted, { uptimeMs }: Role): boolean {
+  return !wanted.record!.isLogged && wanted.isOwn && wanted.ageMs > uptimeMs;
 }
 
 /** The connection began in this kernel during its tenure, and another firewall returns its copy, or its last events may be lost. If the entry is gone, it has ended. */
 function isOfTenure(wanted: Wanted, role: Role): boolean {
-  const { record, isOwn, ageMs } = wanted;
+  const record = wanted.record!;
+  if (record.isLogged || !wanted.isOwn) return false;
   if (isOfEarlierRun(wanted, role)) return role.hasResumed === true;
-  const mayMissEnd = !record!.isLocal || record!.entry === 'present';
-  return (
-    mayMissEnd && isOwn && !record!.isLogged && Boolean(role.tenureMs) && ageMs < role.tenureMs!
-  );
+  const mayMissEnd = !record.isLocal || record.entry === 'present';
+  return mayMissEnd && Boolean(role.tenureMs) && wanted.ageMs < role.tenureMs!;
 }
 
 /** Another flow's entry has the record's NAT port. */

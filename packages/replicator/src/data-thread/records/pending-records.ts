@@ -12,6 +12,7 @@ import { KernelEventKind } from '../../ports.ts';
 import { WriteResult } from '../messages/peer-message.ts';
 import type { RecordWriter } from '../messages/record-list.ts';
 import { type Merged, merge, phaseOf, type Version } from './merge.ts';
+import { RecordSet } from './record-set.ts';
 
 /** A connection of which this node knows more than the log, or did a moment ago. Its flow is packed in `PendingRecords`. */
 export class Pending {
@@ -82,8 +83,10 @@ export const pendingMax = 65_536;
 /** The one table of pending records, with at most one for each key. While a key has one, that decides its entry, and the row does not. */
 export class PendingRecords {
   /** Those that wait for the kernel, and for the other firewalls. */
-  readonly unwritten = new Set<Pending>();
-  readonly unsent = new Set<Pending>();
+  readonly unwritten = new RecordSet<Pending>();
+  readonly unsent = new RecordSet<Pending>();
+  /** The active node's closes and marks, or a steering owner's closes. They are sent together, and the first after a silence at once. */
+  readonly gathered = new RecordSet<Pending>();
   /** Chains of cells, each as its number plus 1. Most keys have no record, and one read shows that. */
   readonly #buckets: Int32Array;
   readonly #mask: number;
@@ -191,10 +194,11 @@ export class PendingRecords {
     this.#link(record.older, record.newer);
     record.older = record.newer = this.#byCell[record.cell] = undefined;
     this.#free.push(record.cell);
-    record.cell = -1;
-    record.isBacklog = false;
     this.unwritten.delete(record);
     this.unsent.delete(record);
+    this.gathered.delete(record);
+    record.cell = -1;
+    record.isBacklog = false;
   }
 
   /** Oldest first. `visit` may remove its record. */

@@ -1,0 +1,65 @@
+/** All that a `RecordSet` knows of a record: a small number that no other record has, or -1 once it is removed. */
+interface Numbered {
+  readonly cell: number;
+}
+
+/** A set of pending records in the order of their insertion. A `Set` would allocate a new table whenever it fills or empties, which is in every round. */
+export class RecordSet<Record extends Numbered> {
+  size = 0;
+  /** The first `#end` are in use. A deleted record leaves a gap. */
+  readonly #records: (Record | undefined)[] = [];
+  /** By cell: where its record was last put. */
+  #positions = new Int32Array(64);
+  #end = 0;
+
+  has(record: Record): boolean {
+    const { cell } = record;
+    if (this.size === 0 || cell < 0 || cell >= this.#positions.length) return false;
+    return this.#records[this.#positions[cell]!] === record;
+  }
+
+  /** Does nothing for a removed record. */
+  add(record: Record): void {
+    const { cell } = record;
+    if (cell < 0 || this.has(record)) return;
+    if (cell >= this.#positions.length) this.#grow(2 * cell);
+    this.#positions[cell] = this.#end;
+    this.#records[this.#end] = record;
+    this.#end += 1;
+    this.size += 1;
+  }
+
+  /** Call it before the record loses its cell. */
+  delete(record: Record): void {
+    if (!this.has(record)) return;
+    this.#records[this.#positions[record.cell]!] = undefined;
+    this.size -= 1;
+    if (this.size === 0) this.#end = 0;
+  }
+
+  /** A copy. It also closes the gaps. */
+  list(): Record[] {
+    const listed = this.take();
+    for (const record of listed) this.add(record);
+    return listed;
+  }
+
+  /** Empties the set. @returns its records */
+  take(): Record[] {
+    const taken = new Array<Record>(this.size);
+    let count = 0;
+    for (let at = 0; at < this.#end; at += 1) {
+      const record = this.#records[at];
+      this.#records[at] = undefined;
+      if (record !== undefined) taken[count++] = record;
+    }
+    this.size = this.#end = 0;
+    return taken;
+  }
+
+  #grow(cells: number): void {
+    const grown = new Int32Array(cells);
+    grown.set(this.#positions);
+    this.#positions = grown;
+  }
+}
