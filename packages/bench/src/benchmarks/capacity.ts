@@ -1,7 +1,13 @@
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { periodMs } from '../lab/cpu-quota.ts';
 import { expiryIntervalMs } from '../lab/expiry.ts';
-import { backlogMsMax, type Load, QuotaLab, sessionsPerSecond } from '../lab/quota-lab.ts';
+import {
+  backlogMsMax,
+  type Load,
+  QuotaLab,
+  sessionsPerSecond,
+  warmUpSeconds,
+} from '../lab/quota-lab.ts';
 import {
   delayMsMax,
   findCapacity,
@@ -14,16 +20,17 @@ import { cachePollMs } from '../load/session-delays.ts';
 import { figure } from '../report/page.ts';
 
 const stepSeconds = 2;
-const delayLoad: Load = { lifetime: 'short', rate: 1_000, seconds: 4 };
+const delayLoad: Load = { lifetime: 'short', rate: 1_000, seconds: 10, leavesExpiry: true };
 const firstRate = 2_500;
 
 export const capacity: Benchmark = {
   name: 'capacity',
   title: 'Capacity with a third of a core',
-  method: `Every side is a pair. After a warm-up, a cgroup limits each daemon and its children to a third of each period of ${periodMs} ms. conntrackd has the normal scheduling policy here, because real time escapes that limit.
-TCP connections begin at random times, and their packets pass SNAT. They last 80 ms, or 1 to 10 s with a median of 3.2 s. TIME_WAIT lasts a second, and expired entries are collected every ${expiryIntervalMs} ms.
+  method: `Every side is a pair. After a warm-up, which lasts ${warmUpSeconds} s for raftwall, a cgroup limits each daemon and its children to a third of each period of ${periodMs} ms. conntrackd has the normal scheduling policy here, because real time escapes that limit.
+TCP connections begin at random times, and their packets pass SNAT. They last 80 ms, or 1 to 10 s with a median of 3.2 s. TIME_WAIT lasts a second.
 Beside them, ${sessionsPerSecond} lasting sessions open a second. A step of ${stepSeconds} s holds if the source reaches its rate, and 99 % of these sessions are in the standby's kernel ${delayMsMax} ms after their SYN-ACK.
 The rate rises until a step fails, and the gap is then narrowed to ${figure(100 * (resolution - 1))} %. Long connections close in later steps, so a step counts with the mean of its opens and closes.
+A dump collects expired entries every ${expiryIntervalMs} ms. The delay is measured without those dumps, for ${delayLoad.seconds} s, which include one of raftwall's periodic resyncs.
 The external cache has no events, so its counter of created entries is polled every ${cachePollMs} ms. A session has arrived when the counter reaches the place of its SYN among all connections. These delays include the wait for a poll.
 If the source was late in the lowest failed step, or the quota stopped no daemon in it, the daemon may carry more. The table counts those runs.`,
   rows: [
@@ -64,6 +71,8 @@ async function search(lab: QuotaLab, { cases, seconds = stepSeconds }: Options):
     // JSON has no infinity.
     sample['p50'] = Math.min(p50Ms, backlogMsMax);
     sample['p99'] = Math.min(p99Ms, backlogMsMax);
+    // It takes the deletes that the kernel has put off.
+    await lab.measure({ lifetime: 'short', rate: firstRate, seconds: 1 });
     await find('short', firstRate, 1.7);
   }
   if (cases.includes('long')) {

@@ -15,11 +15,15 @@ export interface Load {
   readonly lifetime: Lifetime;
   readonly rate: number;
   readonly seconds: number;
+  /** The kernel alone collects the expired entries, because the benchmark's dumps would add to the delay. */
+  readonly leavesExpiry?: boolean;
 }
 
 export const sessionsPerSecond = 400;
 const coreShare = 1 / 3;
 const warmUpRate = 4_000;
+/** V8 compiles for about this long. The benchmark `burst` shows a cold daemon. */
+export const warmUpSeconds = 15;
 /** Sessions that take longer have an infinite delay. */
 export const backlogMsMax = 10_000;
 
@@ -30,6 +34,7 @@ export class QuotaLab {
   readonly #source: PacketSource;
   readonly #watcher: AskedProcess<ArrivalsRequest, ArrivalsAnswer>;
   readonly #quotas: CpuQuota[] = [];
+  #leavesExpiry = false;
 
   private constructor(side: Side, lab: Lab, source: PacketSource) {
     const standby = lab.standbys[0]!;
@@ -51,11 +56,12 @@ export class QuotaLab {
     work: (lab: QuotaLab) => Promise<Value>,
   ): Promise<Value> {
     const cluster = { firewalls: 2, sysctls: shortTimeWait };
-    return usePacketLab(side, { ...options, cluster }, (lab, source) =>
-      withSteadyExpiry(namespaceOf(lab.active), async () => {
-        const limited = new QuotaLab(side, lab, source);
+    return usePacketLab(side, { ...options, cluster }, (lab, source) => {
+      const limited = new QuotaLab(side, lab, source);
+      const isPaused = (): boolean => limited.#leavesExpiry;
+      return withSteadyExpiry(namespaceOf(lab.active), isPaused, async () => {
         try {
-          await limited.#prepare(options['warm-up'] ?? (isRaftwall(side) ? 4 : 1));
+          await limited.#prepare(options['warm-up'] ?? (isRaftwall(side) ? warmUpSeconds : 1));
           const value = await work(limited);
           if ((await lab.active.invalidCounters()).forward > 0)
             throw new Error('The firewall has dropped packets of the load.');
@@ -64,8 +70,8 @@ export class QuotaLab {
           for (const it of limited.#quotas) it.remove();
           await limited.#watcher.end();
         }
-      }),
-    );
+      });
+    });
   }
 
   /** Sends the load, and waits until the standby has caught up. `--threads` and `--profile` cover the load. */
@@ -84,18 +90,19 @@ export class QuotaLab {
     return { ...value, seconds: load.seconds, delaysMs };
   }
 
-  send({ lifetime, rate, seconds }: Load): Promise<SentStep> {
+  send({ lifetime, rate, seconds, leavesExpiry = false }: Load): Promise<SentStep> {
+    this.#leavesExpiry = leavesExpiry;
     const request = { lifetime, connectionsPerSecond: rate, sessionsPerSecond, seconds };
     return this.#source.ask<'step'>({ kind: 'step', ...request });
   }
 
-  async #prepare(warmUpSeconds: number): Promise<void> {
+  async #prepare(seconds: number): Promise<void> {
     const { pids } = this.#lab;
     preferSource(this.#source, this.#lab, this.#side);
     if (!isRaftwall(this.#side)) for (const pid of pids) setNormalPolicy(pid);
     // It is watching when it answers.
     await this.#watcher.ask({ kind: 'take' });
-    const sent = await this.send({ lifetime: 'short', rate: warmUpRate, seconds: warmUpSeconds });
+    const sent = await this.send({ lifetime: 'short', rate: warmUpRate, seconds });
     if ((await this.#awaitSessions(sent.sessions)).includes(Infinity))
       throw new Error('The standby lacks sessions of the warm-up.');
     for (const pid of pids) this.#quotas.push(new CpuQuota(pid, coreShare));
