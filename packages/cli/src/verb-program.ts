@@ -17,7 +17,7 @@ export function createVerbProgram(): Command {
     .option('-t', 'no effect')
     .option(
       '-F [table]',
-      'on the MASTER or active node, with --yes: delete all flows; on a standby: same as -c',
+      'on the MASTER or active node, with --yes: delete all forwarded flows; on a standby: same as -c',
     )
     .option(
       '-s [topic]',
