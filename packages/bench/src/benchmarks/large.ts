@@ -7,6 +7,7 @@ import { Lab, namespaceOf } from '../lab/lab.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
 import { residentBytes } from '../load/process-memory.ts';
+import { secondsOf } from '../load/stopwatch.ts';
 import { rest } from './idle.ts';
 
 const tableFlows = 1_000_000;
@@ -31,33 +32,47 @@ A standby restarts once, and its kernel keeps the flows. New members join under 
   ],
   sides: ['raftwall'],
   optionalSides: ['release'],
+  cases: ['rest', 'join', 'restart'],
   settings: ['flows', 'rate', 'warm-up'],
   flows: tableFlows,
   measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, options)),
 };
 
 async function measure(lab: Lab, options: Options): Promise<Sample[]> {
-  const { runs, flows = tableFlows, rate = 1_000 } = options;
-  const memory = (): number[] => lab.pids.map((pid) => residentBytes(pid) / 1024 ** 2);
-  const emptyMiB = memory()[0]!;
+  const { runs, cases, flows = tableFlows, rate = 1_000 } = options;
+  const emptyMiB = memoryOf(lab)[0]!;
   await lab.active.raftwall.command(['flows', 'limit', String(2 * flows)]);
   const table = await fill(lab, flows);
-  await sleep(1000 * (options['warm-up'] ?? 20));
-  const [activeMiB, ...standbys] = memory();
-  const resync = await fullResyncShare(lab, flows);
-  const samples = await rest(lab, runs);
-  for (const [run, sample] of samples.entries()) {
-    sample['restActive']! += resync.active;
-    sample['restStandby']! += resync.standby;
-    Object.assign(
-      sample,
-      await measureJoin(lab, table, rate, lab.traffic.next + run * rate * timeoutSeconds),
-    );
+  const samples = cases.includes('rest')
+    ? await measureRest(lab, flows, options)
+    : Array.from({ length: runs }, (): Sample => ({}));
+  samples[0]!['emptyMiB'] = emptyMiB;
+  for (const [run, sample] of cases.includes('join') ? samples.entries() : []) {
+    const firstFlow = lab.traffic.next + run * rate * timeoutSeconds;
+    Object.assign(sample, await measureJoin(lab, table, rate, firstFlow));
     lab.assertNoFailover();
   }
-  await lab.standbys[0]!.stopDaemon();
-  const restart = await secondsOf(() => startUntilReady(lab.standbys[0]!));
-  Object.assign(samples[0]!, { emptyMiB, activeMiB, standbyMiB: Math.max(...standbys), restart });
+  if (cases.includes('restart')) {
+    await lab.standbys[0]!.stopDaemon();
+    samples[0]!['restart'] = await secondsOf(() => startUntilReady(lab.standbys[0]!));
+  }
+  return samples;
+}
+
+function memoryOf(lab: Lab): number[] {
+  return lab.pids.map((pid) => residentBytes(pid) / 1024 ** 2);
+}
+
+async function measureRest(lab: Lab, flows: number, options: Options): Promise<Sample[]> {
+  await sleep(1000 * (options['warm-up'] ?? 20));
+  const [activeMiB, ...standbys] = memoryOf(lab);
+  const resync = await fullResyncShare(lab, flows);
+  const samples = await rest(lab, options.runs);
+  for (const sample of samples) {
+    sample['restActive']! += resync.active;
+    sample['restStandby']! += resync.standby;
+  }
+  Object.assign(samples[0]!, { activeMiB, standbyMiB: Math.max(...standbys) });
   return samples;
 }
 
@@ -80,7 +95,7 @@ async function measureJoin(
   firstFlow: number,
 ): Promise<Sample> {
   const { cluster } = lab;
-  const member = await cluster.addFirewall();
+  const member = await lab.addFirewall();
 
   const load = new FlowTraffic(namespaceOf(lab.active), firstFlow);
   const flows = flowsPerSecond * timeoutSeconds;
@@ -108,10 +123,4 @@ async function startUntilReady(firewall: Firewall): Promise<void> {
   await waitFor(`${id} answers`, () => raftwall.status(), polling);
   reniceThreads(firewall);
   await waitFor(`${id} is ready`, async () => (await raftwall.status()).ready || null, polling);
-}
-
-async function secondsOf(work: () => unknown): Promise<number> {
-  const startMs = performance.now();
-  await work();
-  return (performance.now() - startMs) / 1000;
 }

@@ -151,6 +151,13 @@ export class Lab {
     return Promise.all(this.standbys.map(read));
   }
 
+  /** A further firewall with this side's raftwalld, which is not started. */
+  async addFirewall(): Promise<Firewall> {
+    const firewall = await this.cluster.addFirewall();
+    await this.#install(firewall);
+    return firewall;
+  }
+
   /** Cuts the active firewall's power. @returns the next MASTER, as soon as it has the VIPs */
   async failOver(): Promise<Firewall> {
     await this.active.powerLoss();
@@ -172,13 +179,15 @@ export class Lab {
 
   async #startRaftwall(): Promise<void> {
     if (this.#options.needsDisks) this.disks.push(...(await Disk.mountAll(this.cluster)));
-    if (this.#side === 'release')
-      for (const { raftwall } of this.cluster.firewalls)
-        raftwall.install(await olderTree(release.commit));
+    for (const firewall of this.cluster.firewalls) await this.#install(firewall);
     await this.cluster.start();
     for (const firewall of this.cluster.firewalls) reniceThreads(firewall);
     await this.cluster.waitActive();
     this.assertNoFailover();
+  }
+
+  async #install({ raftwall }: Firewall): Promise<void> {
+    if (this.#side === 'release') raftwall.install(await olderTree(release.commit));
   }
 
   async #startOther(): Promise<void> {
