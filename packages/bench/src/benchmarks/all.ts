@@ -1,5 +1,6 @@
 import type { Benchmark } from '../benchmark.ts';
 import { burst } from './burst.ts';
+import { commands } from './commands.ts';
 import { connect, crash } from './connect.ts';
 import { cpu } from './cpu.ts';
 import { delay } from './delay.ts';
@@ -52,4 +53,5 @@ export const unpublished: readonly Benchmark[] = [
   sets,
   rules,
   paths,
+  commands,
 ];
