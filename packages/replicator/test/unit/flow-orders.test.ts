@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Admin } from '../../src/operator/admin.ts';
+import { pause } from '../../src/tasks.ts';
 import { Admins } from '../support/admins.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
@@ -27,6 +28,28 @@ describe('deleting flows', () => {
       expect(flows).toHaveLength(19);
       expect(cluster.node(id).kernel.entries.size).toBe(19);
     }
+  });
+
+  it.each([
+    ['a delete', {}],
+    ['a mark', { mark: 1 }],
+  ])('the pages of %s share their commits', async (_, change) => {
+    const cluster = await activeCluster();
+    cluster.takesDirect = true;
+    const { kernel, counters } = cluster.node('fw1');
+    for (let sport = 1; sport <= 2_000; sport += 1) kernel.born(flowOf({ sport }));
+    await cluster.clock.advance(2_000);
+    // As in a real kernel, a page takes time.
+    const execute = kernel.execute.bind(kernel);
+    kernel.execute = async (batch) => {
+      await pause(cluster.clock, 5);
+      return execute(batch);
+    };
+    const before = counters.batchesProposed;
+    expect(
+      await new Admins(cluster).ask('fw1', (it) => it.orderFlows({ query: {}, ...change })),
+    ).toMatchObject({ flows: 2_000, unconfirmed: [] });
+    expect(counters.batchesProposed - before).toBeLessThanOrEqual(3);
   });
 
   it('ends in the table what the kernel has lost already, and keeps what the kernel refuses to delete', async () => {

@@ -42,6 +42,7 @@ export async function writeOrder(
       if (domain.contains(flow)) revoked.add(flow);
     }
   }
-  for (const { parts } of groups) parts.capture.flush();
+  // Many pages share a commit. The order's last step commits the rest at once.
+  for (const { parts } of groups) parts.capture.flushEvents();
   return results;
 }
