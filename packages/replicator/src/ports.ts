@@ -70,6 +70,8 @@ export interface Kernel {
   listen(handlers: KernelHandlers): Promise<void>;
   /** Events are normally gathered for some milliseconds, to save CPU. This turns that off for some seconds. */
   hurry(): void;
+  /** While it is on, events may be gathered for 100 ms. */
+  relax?(isOn: boolean): void;
   /** Resolves when every event from before the call has been delivered. It never resolves if its marker is lost in an overrun. */
   caughtUp(): Promise<void>;
   /** Creates a batch, which one caller keeps and reuses. */
@@ -110,7 +112,7 @@ export interface Kernel {
 /** The part of the kernel that a node reads beside its data thread. */
 export type KernelTable = Omit<
   Kernel,
-  'listen' | 'hurry' | 'caughtUp' | 'newBatch' | 'execute' | 'lookup' | 'close'
+  'listen' | 'hurry' | 'relax' | 'caughtUp' | 'newBatch' | 'execute' | 'lookup' | 'close'
 >;
 
 /** @param isAhead whether the entry is of an open flow whose commit is still to come */

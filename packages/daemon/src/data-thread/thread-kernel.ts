@@ -33,6 +33,7 @@ export class ThreadKernel {
   #listener: EventListener | null = null;
   #handlers: KernelHandlers | null = null;
   #isInHandler = false;
+  #isRelaxed = false;
   /** Malformed events reported so far. */
   #malformed = 0;
 
@@ -73,6 +74,11 @@ export class ThreadKernel {
 
   hurry(): void {
     this.#listener?.hurry();
+  }
+
+  relax(isOn: boolean): void {
+    this.#isRelaxed = isOn;
+    this.#listener?.relax(isOn);
   }
 
   /** A backlog is read over several turns of the loop, because TLS sends only once in each. */
@@ -133,7 +139,7 @@ export class ThreadKernel {
       handlers.onEvents(cursor);
       this.#reportMalformed(cursor, handlers);
     };
-    return new EventListener(
+    const listener = new EventListener(
       {
         ...placeOf(options),
         inline: true,
@@ -155,6 +161,8 @@ export class ThreadKernel {
         metrics: null,
       },
     );
+    listener.relax(this.#isRelaxed);
+    return listener;
   }
 
   #asHandler<T>(handler: (value: T) => void): (value: T) => void {

@@ -78,6 +78,28 @@ it('reads the first event at once, and later ones after a pause unless it is hur
   expect(kinds).toHaveLength(2);
 });
 
+it.each([
+  ['it is no longer relaxed', (kernel: ThreadKernel) => kernel.relax(false)],
+  ['it is hurried', (kernel: ThreadKernel) => kernel.hurry()],
+  ['a reader asks', (kernel: ThreadKernel) => kernel.caughtUp()],
+  ['100 ms are over', () => vi.advanceTimersByTime(50)],
+])('a relaxed kernel gathers events until %s', async (_, act) => {
+  const pace = { paceMsMin: 3, paceMsMax: 3 };
+  const { kernel, kinds } = await listen({ ...kernelIn(namespace), pace });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  kernel.relax(true);
+  for (let round = 0; round < 2; round++) {
+    create(1);
+    await turns();
+  }
+  vi.advanceTimersByTime(50);
+  expect(kinds).toHaveLength(1);
+  await act(kernel);
+  await turns();
+  expect(kinds).toHaveLength(2);
+});
+
 it('caughtUp reads a backlog over several turns, and resolves under a flood too', async () => {
   let isFlooding = false;
   const { kernel, kinds } = await listen(kernelIn(namespace), () => create(isFlooding ? 256 : 0));

@@ -126,6 +126,11 @@ export class EventListener {
     this.#reader.hurry(HURRIED_PAUSES);
   }
 
+  /** With `inline`: while it is on, events are gathered for up to 100 ms, unless `hurry` is called. */
+  relax(isOn: boolean): void {
+    if (this.#reader instanceof LoopReader) this.#reader.relax(isOn);
+  }
+
   /**
    * Resolves when every event that the kernel had queued before this call has been handed over: a message goes through
    * the same queue. Compare a dump with events only behind it.

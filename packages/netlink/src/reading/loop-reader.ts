@@ -13,6 +13,7 @@ const SLOT_BYTES = 1024;
 const QUEUED_BYTES_MIN = 512;
 /** Of one turn, in which a reader that is behind searches the socket for urgent datagrams. */
 const RECEIVES_MAX = 16;
+const RELAXED_PAUSE_MS = 100;
 
 interface LoopReaderDependencies {
   readonly socket: NetlinkSocket;
@@ -38,6 +39,7 @@ export class LoopReader {
   #immediate: NodeJS.Immediate | null = null;
   #lastReadMs = 0;
   #hurriedPauses = 0;
+  #isRelaxed = false;
   #isReading = false;
   #isStopped = false;
 
@@ -79,10 +81,13 @@ export class LoopReader {
   /** Ends a long pause, and makes so many that follow short. */
   hurry(pauses: number): void {
     this.#hurriedPauses = pauses;
-    if (this.#timerMs <= this.#pace.paceMsMin) return;
-    clearTimeout(this.#timer);
-    this.#timerMs = 0;
-    this.#watch.start();
+    this.#endLongPause();
+  }
+
+  /** While it is on, a pause lasts until `paceEvents` datagrams have come, or for 100 ms. */
+  relax(isOn: boolean): void {
+    if (this.#isRelaxed && !isOn) this.#endLongPause();
+    this.#isRelaxed = isOn;
   }
 
   /** The socket is closed when this returns. */
@@ -117,13 +122,21 @@ export class LoopReader {
     });
   }
 
+  #endLongPause(): void {
+    if (this.#timerMs <= this.#pace.paceMsMin) return;
+    clearTimeout(this.#timer);
+    this.#timerMs = 0;
+    this.#watch.start();
+  }
+
   #pauseAfter(count: number): number {
-    const { paceMsMin, paceMsMax, paceMsBusy = paceMsMin } = this.#pace;
+    const pace = this.#isRelaxed ? { ...this.#pace, paceMsMax: RELAXED_PAUSE_MS } : this.#pace;
+    const { paceMsMin, paceMsMax, paceMsBusy = paceMsMin } = pace;
     if (paceMsMax <= paceMsMin)
       return Math.round(paceMsMin + (paceMsBusy - paceMsMin) * loopLoad());
     const elapsedMs = performance.now() - this.#lastReadMs;
     this.#lastReadMs += elapsedMs;
-    if (this.#hurriedPauses === 0) return Math.round(pauseMs(this.#pace, count, elapsedMs));
+    if (this.#hurriedPauses === 0) return Math.round(pauseMs(pace, count, elapsedMs));
     this.#hurriedPauses--;
     return paceMsMin;
   }

@@ -21,7 +21,15 @@ import type { DataSetup } from './setup.ts';
 export interface DataPorts {
   readonly kernel: Pick<
     Kernel,
-    'listen' | 'hurry' | 'caughtUp' | 'newBatch' | 'execute' | 'lookup' | 'count' | 'countMax'
+    | 'listen'
+    | 'hurry'
+    | 'relax'
+    | 'caughtUp'
+    | 'newBatch'
+    | 'execute'
+    | 'lookup'
+    | 'count'
+    | 'countMax'
   >;
   readonly clock: Clock;
   readonly wallClockMs?: () => number;
@@ -111,6 +119,12 @@ export class DataContext {
     this.settings = settings;
     this.generations.memberNumber = settings.number;
     this.timeouts.ofKernel = settings.timeouts;
+    this.ports.kernel.relax?.(this.isAlone);
+  }
+
+  /** Neither another firewall nor the log can take a flow, so nothing is gained by handling it at once. */
+  get isAlone(): boolean {
+    return !this.settings.hasQuorum && this.settings.peers.length === 0;
   }
 
   reconfigure({ domain, capture, replication = replicationDefaults }: ReplicatorOptions): void {

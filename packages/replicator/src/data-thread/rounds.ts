@@ -35,6 +35,8 @@ type Task = () => Promise<void> | void;
 const tasksMax = 4_096;
 /** Between two messages of a steering owner. Each round reads the events, so the owners' messages would cause each other. */
 const ownerGapMs = 5;
+/** Between two sweeps of a lone firewall. Its records pile up, and there is nobody to repeat them to. */
+const aloneSweepMs = 2_000;
 
 /**
  * The data thread's parts, and the order of their work. A round reads the kernel's events, runs the waiting tasks, writes the kernel, and
@@ -295,6 +297,7 @@ export class Rounds {
       this.reports.send();
     } else if (records.unsent.size > 0) this.#sendAlarm.set(this.#sendAtMs);
     feed.check(nowMs);
-    this.#alarm.set(records.size > 0 || feed.hasUnreported ? nowMs + repeatMs : this.#oneWay.dueMs);
+    const sweepMs = this.context.isAlone ? aloneSweepMs : repeatMs;
+    this.#alarm.set(records.size > 0 || feed.hasUnreported ? nowMs + sweepMs : this.#oneWay.dueMs);
   }
 }
