@@ -1,6 +1,7 @@
 import type { Benchmark } from '../benchmark.ts';
 import { burst } from './burst.ts';
 import { capacity } from './capacity.ts';
+import { commands } from './commands.ts';
 import { connect, crash } from './connect.ts';
 import { cpu } from './cpu.ts';
 import { delay } from './delay.ts';
@@ -56,4 +57,5 @@ export const unpublished: readonly Benchmark[] = [
   sets,
   rules,
   paths,
+  commands,
 ];
