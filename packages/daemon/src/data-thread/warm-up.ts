@@ -15,10 +15,19 @@ import { SyntheticKernel } from './synthetic-kernel.ts';
 
 type Settings = Extract<ToDataThread, { kind: 'settings' }>['settings'];
 
+/** An active node and its standby. */
+interface Pair {
+  /** The active node's kernel, and what that node has passed to its main thread. */
+  readonly kernel: SyntheticKernel;
+  readonly events: Uint8Array[];
+  readonly loops: readonly DataLoop[];
+}
+
+/** The second is odd, so that both pairs commit. */
 const [rounds, roundsPerCommit] = [400, 25];
 const nodes = ['active', 'standby'];
 
-/** With the usual caches, the two loops would leave 12 MiB of garbage. */
+/** With the usual caches, each loop would leave 6 MiB of garbage. */
 class SmallLoop extends DataLoop {
   protected override readonly setup = {
     cacheSizes: { commits: 1 << 12, newEntries: 1 << 12, pendingRecords: 1 << 12 },
@@ -27,7 +36,7 @@ class SmallLoop extends DataLoop {
 }
 
 /**
- * Runs synthetic flows between two data loops of its own, so that V8 has compiled the code of both roles before the first burst. They share
+ * Runs synthetic flows between data loops of its own, so that V8 has compiled the code of both roles before the first burst. They share
  * nothing with the real one, and have no sockets.
  *
  * @param isBusy whether real work goes first
@@ -39,6 +48,19 @@ export async function warmUp(
 ): Promise<void> {
   // Node.js does this for a link's first TLS handshake. The first time, V8 discards all compiled code that reads a Uint8Array.
   Object.setPrototypeOf(new Uint8Array(1), Buffer.prototype);
+  // With one active node, V8 would compile that node's own callbacks into the code, and discard the code at the first real flow.
+  const pairs = [startPair(options, real), startPair(options, real)];
+  for (let round = 1; round <= rounds; round += 1) {
+    await pause(1);
+    while (isBusy()) await pause(100);
+    const { kernel, loops, events } = pairs[round % pairs.length]!;
+    await kernel.runFlows(hasSync(options));
+    if (round % roundsPerCommit === 0) commit(loops, events.splice(0), round);
+  }
+  for (const loop of pairs.flatMap(({ loops }) => loops)) loop.onMessage({ kind: 'stop' });
+}
+
+function startPair(options: ReplicatorOptions, real: DataPorts): Pair {
   const kernels = nodes.map(() => new SyntheticKernel());
   const events: Uint8Array[] = [];
   const loops: DataLoop[] = nodes.map(
@@ -61,13 +83,7 @@ export async function warmUp(
   );
   for (const [at, loop] of loops.entries())
     for (const message of startOf(options, at)) loop.onMessage(structuredClone(message));
-  for (let round = 1; round <= rounds; round += 1) {
-    await pause(1);
-    while (isBusy()) await pause(100);
-    await kernels[0]!.runFlows(hasSync(options));
-    if (round % roundsPerCommit === 0) commit(loops, events.splice(0), round);
-  }
-  for (const loop of loops) loop.onMessage({ kind: 'stop' });
+  return { kernel: kernels[0]!, loops, events };
 }
 
 function hasSync({ replication }: ReplicatorOptions): boolean {
