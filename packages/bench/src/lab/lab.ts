@@ -10,6 +10,7 @@ import {
   waitFor,
 } from '@raftwall/lab';
 import { isRaftwall, type Options, type Side } from '../benchmark.ts';
+import { parseCache } from '../load/conntrackd-output.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
 import { cpuUsOfChildren, cpuUsWithChildren } from '../load/process-cpu.ts';
@@ -17,7 +18,6 @@ import { threadCpuUs, threadsText } from '../load/thread-cpu.ts';
 import { mean } from '../report/statistics.ts';
 import { startBareRelay } from './bare-relay.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
-import { parseCache } from './conntrackd-output.ts';
 import { launcherEnvironment, profileRequest } from './launcher.ts';
 import { release } from './release.ts';
 

@@ -15,8 +15,8 @@ import {
   NetlinkSocket,
   SingleDatagram,
 } from '@raftwall/netlink';
-import { parseCreated } from '../lab/conntrackd-output.ts';
 import { monotonicMs } from './clock.ts';
+import { parseCreated } from './conntrackd-output.ts';
 import { flowOf, scripts } from './packet-plan.ts';
 import { type Arrival, cachePollMs } from './session-delays.ts';
 

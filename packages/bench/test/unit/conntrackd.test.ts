@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { conntrackdConfig } from '../../src/lab/conntrackd-config.ts';
-import { parseCache, parseCreated } from '../../src/lab/conntrackd-output.ts';
+import { parseCache, parseCreated } from '../../src/load/conntrackd-output.ts';
 
 const setting = {
   disableExternalCache: true,

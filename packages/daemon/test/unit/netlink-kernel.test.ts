@@ -23,6 +23,7 @@ vi.mock('@raftwall/netlink', async (original) => {
       constructor(_options: object, dependencies: Told) {
         told[name] = dependencies;
       }
+      relax(): void {}
       execute(): Int32Array {
         return Int32Array.from(errnos.shift()!);
       }

@@ -1,5 +1,5 @@
-import { flowNumber } from '../load/flow-plan.ts';
-import { FlowSet } from '../load/flow-set.ts';
+import { flowNumber } from './flow-plan.ts';
+import { FlowSet } from './flow-set.ts';
 
 /** The load's flows in `conntrackd -e ct`, one a line with the original tuple first, that are answered. */
 export function parseCache(text: string): FlowSet {
