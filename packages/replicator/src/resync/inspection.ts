@@ -64,8 +64,8 @@ export class Inspection extends Scan<ScanContext & { readonly endsExtensions: bo
 
   /** The kernel lacks the row's connection. Whether it has ended here, and so must not be written again. */
   #hasLeft(flags: number): boolean {
-    const wasInKernel = (flags & (SlotFlag.inKernel | SlotFlag.cutShort)) === SlotFlag.inKernel;
-    return wasInKernel && this.context.tenure.hasEnded(this.row);
+    const wasInKernel = (flags & (SlotFlag.inKernel | SlotFlag.destroyedHere)) !== 0;
+    return wasInKernel && !(flags & SlotFlag.cutShort) && this.context.tenure.hasEnded(this.row);
   }
 
   /** Each kernel expires a closed connection at its own time, which is no difference. */
