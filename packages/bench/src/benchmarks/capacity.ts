@@ -45,10 +45,9 @@ If the source was late in the lowest failed step, or the quota stopped no daemon
       isTotal: true,
     },
   ],
-  sides: ['raftwall', 'release', 'conntrackd', 'cache'],
-  optionalSides: ['gather'],
+  sides: ['raftwall', 'conntrackd', 'cache'],
+  optionalSides: ['gather', 'release'],
   cases: ['short', 'long'],
-  showsRelease: true,
   settings: ['rate', 'seconds', 'warm-up'],
   flows: 100_000,
   measure: (side, options) =>
