@@ -31,7 +31,7 @@ TCP connections begin at random times, and their packets pass SNAT. They last 80
 Beside them, ${sessionsPerSecond} lasting sessions open a second. A step of ${stepSeconds} s holds if the source reaches its rate, and 99 % of these sessions are in the standby's kernel ${delayMsMax} ms after their SYN-ACK.
 The rate rises until a step fails, and the gap is then narrowed to ${figure(100 * (resolution - 1))} %. Long connections close in later steps, so a step counts with the mean of its opens and closes.
 A dump collects expired entries every ${expiryIntervalMs} ms. The delay is measured without those dumps, for ${delayLoad.seconds} s, which include one of raftwall's periodic resyncs.
-The external cache has no events, so its counter of created entries is polled every ${cachePollMs} ms. A session has arrived when the counter reaches the place of its SYN among all connections. These delays include the wait for a poll.
+The external cache has no events, so its counter of created entries is polled every ${cachePollMs} ms. A session has arrived when the counter reaches the place of its SYN among all connections, without those that an earlier step has lost. These delays include the wait for a poll.
 If the source was late in the lowest failed step, or the quota stopped no daemon in it, the daemon may carry more. The table counts those runs.`,
   rows: [
     { key: 'short', title: 'connections of 80 ms, a second' },

@@ -25,7 +25,7 @@ const warmUpRate = 4_000;
 /** V8 compiles for about this long. The benchmark `burst` shows a cold daemon. */
 export const warmUpSeconds = 15;
 /** Sessions that take longer have an infinite delay. */
-export const backlogMsMax = 10_000;
+export const backlogMsMax = 5_000;
 
 /** A pair whose daemons have a third of a core each. */
 export class QuotaLab {
@@ -35,6 +35,9 @@ export class QuotaLab {
   readonly #watcher: AskedProcess<ArrivalsRequest, ArrivalsAnswer>;
   readonly #quotas: CpuQuota[] = [];
   #leavesExpiry = false;
+  #synsSent = 0;
+  /** As in `cacheDelaysMs`. In an overload, conntrackd loses events. */
+  #missed = 0;
 
   private constructor(side: Side, lab: Lab, source: PacketSource) {
     const standby = lab.standbys[0]!;
@@ -76,6 +79,7 @@ export class QuotaLab {
 
   /** Sends the load, and waits until the standby has caught up. `--threads` and `--profile` cover the load. */
   async measure(load: Load): Promise<MeasuredStep> {
+    if (this.#side === 'cache') await this.#countMissed();
     const before = this.#throttledMs();
     const { value } = await this.#lab.observe(
       `capacity-${load.lifetime}-${load.rate}`,
@@ -90,10 +94,19 @@ export class QuotaLab {
     return { ...value, seconds: load.seconds, delaysMs };
   }
 
-  send({ lifetime, rate, seconds, leavesExpiry = false }: Load): Promise<SentStep> {
+  async send({ lifetime, rate, seconds, leavesExpiry = false }: Load): Promise<SentStep> {
     this.#leavesExpiry = leavesExpiry;
     const request = { lifetime, connectionsPerSecond: rate, sessionsPerSecond, seconds };
-    return this.#source.ask<'step'>({ kind: 'step', ...request });
+    const sent = await this.#source.ask<'step'>({ kind: 'step', ...request });
+    this.#synsSent += sent.opened + sent.sessions.length;
+    return sent;
+  }
+
+  /** Call it between two steps, when the cache has caught up. */
+  async #countMissed(): Promise<void> {
+    await sleep(periodMs);
+    const last = (await this.#watcher.ask({ kind: 'take' })).arrivals.at(-1);
+    if (last !== undefined) this.#missed = this.#synsSent - last.number;
   }
 
   async #prepare(seconds: number): Promise<void> {
@@ -110,11 +123,11 @@ export class QuotaLab {
   }
 
   async #awaitSessions(sessions: SentStep['sessions']): Promise<number[]> {
-    const delaysOf = this.#side === 'cache' ? cacheDelaysMs : kernelDelaysMs;
+    const delaysOf: typeof cacheDelaysMs = this.#side === 'cache' ? cacheDelaysMs : kernelDelaysMs;
     const deadlineMs = performance.now() + backlogMsMax;
     for (let arrivals: readonly Arrival[] = []; ; await sleep(50)) {
       arrivals = arrivals.concat((await this.#watcher.ask({ kind: 'take' })).arrivals);
-      const delaysMs = delaysOf(sessions, arrivals);
+      const delaysMs = delaysOf(sessions, arrivals, this.#missed);
       if (!delaysMs.includes(Infinity) || performance.now() > deadlineMs) return delaysMs;
     }
   }

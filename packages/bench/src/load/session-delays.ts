@@ -21,12 +21,16 @@ export function kernelDelaysMs(
 /**
  * From each session's SYN to the first poll at which the cache had created as many entries as connections had opened. conntrackd sends
  * them in their order. Infinite without such a poll.
+ *
+ * @param missed the connections of earlier steps that the cache has never got
  */
 export function cacheDelaysMs(
   sessions: readonly SentSession[],
   polls: readonly Arrival[],
+  missed = 0,
 ): number[] {
   return sessions.map(
-    ({ place, synMs }) => (polls.find(({ number }) => number >= place)?.atMs ?? Infinity) - synMs,
+    ({ place, synMs }) =>
+      (polls.find(({ number }) => number + missed >= place)?.atMs ?? Infinity) - synMs,
   );
 }
