@@ -12,6 +12,7 @@ import type {
   ThreadOptions,
   ToThread,
 } from './thread-messages.ts';
+import { trimViews } from './trim-views.ts';
 
 /** Connections are refused while so many requests wait for the thread. */
 const requestsMax = 64;
@@ -103,7 +104,7 @@ export class DataThread<In, Out> {
 
   /** Sends a structured clone to the engine. */
   post(message: In): void {
-    this.#send({ kind: 'engine', message });
+    this.#send({ kind: 'engine', message: trimViews(message) });
   }
 
   /** The one listener. It gets the earlier messages first. */

@@ -7,6 +7,7 @@ import { PeerLinks } from './peer-links.ts';
 import { ThreadKernel } from './thread-kernel.ts';
 import type { FromThread, Request, ThreadData, ToThread } from './thread-messages.ts';
 import { ThreadQueue } from './thread-queue.ts';
+import { trimViews } from './trim-views.ts';
 
 /** The I/O of the data thread. */
 export interface EnginePorts<Out> {
@@ -68,7 +69,7 @@ export function runDataThread<In, Out>(makeEngine: (ports: EnginePorts<Out>) => 
     refusalQueue: options.holdsArrivals ? queue.portOf('refusal') : null,
     challengeQueue: options.holdsArrivals ? queue.portOf('challenge') : null,
     sendToPeer: (to, bytes) => links.send(to, bytes),
-    post: (message) => post({ kind: 'engine', message }),
+    post: (message) => post({ kind: 'engine', message: trimViews(message) }),
   };
   const engine = makeEngine(ports);
   const serve = async (request: Request): Promise<void> => {

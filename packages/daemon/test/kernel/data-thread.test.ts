@@ -176,6 +176,13 @@ it('holds a packet until the engine releases it', async () => {
   await expect.poll(delivered).toBe('1');
 });
 
+it("sends a small Buffer without Node.js's pool, in both directions", async () => {
+  const { thread, seen } = await startThread(namespace);
+  thread.post(['measure', Buffer.from([1, 2, 3])]);
+  await expect.poll(() => seen).toEqual([['received', 3, Uint8Array.of(1, 2, 3)]]);
+  expect(seen[0][2].buffer.byteLength).toBe(3);
+});
+
 it('passes on an error of the start', async () => {
   await expect(startThread(`${namespace}-missing`)).rejects.toThrow(NetlinkError);
 });

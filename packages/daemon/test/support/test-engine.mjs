@@ -6,6 +6,7 @@ runDataThread(({ kernel, clock, replyQueue, sendToPeer, post }) => {
     send: (to, bytes) => sendToPeer(to, bytes) || post(['unsent', to]),
     hang: (cell, ms = 20_000) => Atomics.wait(cell, 0, 0, ms),
     now: () => post(['now', clock.nowMs()]),
+    measure: (bytes) => post(['received', bytes.buffer.byteLength, Buffer.from(bytes)]),
     release: (id) => replyQueue.release([id]),
     listen: (isFailing) =>
       kernel.listen({
