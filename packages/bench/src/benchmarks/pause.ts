@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, type Firewall, reniceThreads, waitFor } from '@raftwall/lab';
-import type { Benchmark, Options, Sample } from '../benchmark.ts';
+import type { Benchmark, Options, Sample, Side } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
 import { openStream, streamRule } from '../lab/stream.ts';
@@ -27,21 +27,22 @@ pause is the longest silence at the client. Then it boots and takes the VIPs bac
     { key: 'lost', title: 'flows lost, all runs', isTotal: true },
   ],
   sides: ['raftwall'],
+  optionalSides: ['release'],
   settings: ['flows'],
   runs: 20,
   flows: tableFlows,
-  async measure(_, options) {
+  async measure(side, options) {
     const control = await withoutRaftwall(options);
-    return (await withRaftwall(options)).map((sample, run) => {
+    return (await withRaftwall(side, options)).map((sample, run) => {
       const alone = control[run]!['pause']!;
       return { ...sample, alone, ratio: sample['pause']! / alone };
     });
   },
 };
 
-function withRaftwall(options: Options): Promise<Sample[]> {
+function withRaftwall(side: Side, options: Options): Promise<Sample[]> {
   const cluster = { fastFailover: true, rules: { extra: [streamRule] } };
-  return Lab.use('raftwall', { ...options, cluster }, async (lab) => {
+  return Lab.use(side, { ...options, cluster }, async (lab) => {
     const expected = await fill(lab, options.flows ?? tableFlows);
     return powerLosses(lab.cluster, options.runs, async (booted) => {
       const lost = expected.missingIn(await repliedFlows(namespaceOf(lab.cluster.holder!)));
