@@ -12,7 +12,6 @@ export const differenceKinds = {
   'rules-differ': {
     severity: 'error',
     title: 'The firewalls have different rules',
-    isSelfExplanatory: true,
     cause: 'After a failover other rules apply, so flows may be dropped or get another NAT.',
     remedy: `Load the same rules on all firewalls. ${accept}`,
     risksSessions: true,
@@ -30,7 +29,6 @@ export const differenceKinds = {
   'local-difference': {
     severity: 'warning',
     title: 'Rules or sets differ, with no effect on forwarded packets',
-    isSelfExplanatory: true,
     cause:
       "The rules that differ match only a firewall's own traffic, have no effect, or name an interface that one firewall lacks. Or the rules differ only in an order that does not matter.",
     remedy:
@@ -41,7 +39,6 @@ export const differenceKinds = {
   'sets-differ': {
     severity: 'error',
     title: 'A set has different elements on the firewalls',
-    isSelfExplanatory: true,
     cause:
       'Rules depend on the set, and its elements are not replicated. After a failover these rules match other packets.',
     remedy: `Add the set to \`sets\` with \`raftwall config apply\`, or fill it on all firewalls. ${accept}`,
@@ -78,7 +75,6 @@ export const differenceKinds = {
   'settings-differ': {
     severity: 'error',
     title: 'A shared setting differs between the members',
-    isSelfExplanatory: true,
     cause: 'The members treat the same flows differently, so a failover may lose some.',
     remedy:
       'Set the same value on all members, and restart raftwalld on one at a time. For a cluster setting, `raftwall config apply` sets it everywhere without a restart.',
@@ -88,7 +84,6 @@ export const differenceKinds = {
   'sysctls-differ': {
     severity: 'warning',
     title: 'A sysctl differs between the firewalls',
-    isSelfExplanatory: true,
     cause: 'After a failover, flows get other timeouts or checks, or are not forwarded.',
     remedy: `Set the same value on all firewalls, also in /etc/sysctl.d. ${accept}`,
     risksSessions: true,
@@ -169,7 +164,6 @@ export const differenceKinds = {
   'nat-ports-overlap': {
     severity: 'error',
     title: 'Two firewalls can give out the same NAT port',
-    isSelfExplanatory: true,
     cause:
       'Several firewalls forward, so two flows can get the same address and port. One of the flows is then deleted.',
     remedy:
@@ -180,7 +174,6 @@ export const differenceKinds = {
   'nat-ports-uncertain': {
     severity: 'warning',
     title: 'NAT ports may overlap',
-    isSelfExplanatory: true,
     cause:
       'Several firewalls forward, so each needs its own NAT ports. Their NAT rules could not be compared. Or the rules overlap, but only for ping, for masquerading or for addresses from a map.',
     remedy:

@@ -68,7 +68,6 @@ export const failoverKinds = {
   'no-active-node': {
     severity: 'error',
     title: 'No node is active',
-    isSelfExplanatory: true,
     cause:
       'No firewall with a running raftwalld is VRRP MASTER, so no flow is replicated. A MASTER whose raftwalld is down or cut off keeps the VIPs, because only it has the newest flows.',
     remedy:
@@ -86,7 +85,6 @@ export const failoverKinds = {
     alert: 'RaftwallNoStandby',
     severity: 'error',
     title: 'No standby can take over',
-    isSelfExplanatory: true,
     cause:
       'Every other firewall is unreachable, not ready, or without a working keepalived. In the VRRP mode strict, and without VRRP, a takeover also needs a majority of the members to remain after the active node fails.',
     remedy: `Make another firewall ready: start its raftwalld and keepalived, repair its rules or paths, or end its drain. ${pairFailover}`,
@@ -102,7 +100,6 @@ export const failoverKinds = {
   'not-ready': {
     severity: 'error',
     title: 'This node is not ready',
-    isSelfExplanatory: true,
     cause: 'A failover to this firewall could lose sessions, so raftwall prefers another one.',
     remedy: becomeReady,
     alert: 'RaftwallNotReady',
@@ -121,7 +118,6 @@ export const failoverKinds = {
   'member-not-ready': {
     severity: 'warning',
     title: 'Another member is not ready',
-    isSelfExplanatory: true,
     cause: 'A failover to that firewall could lose sessions, so keepalived prefers another one.',
     remedy: becomeReady,
     alert: 'RaftwallNotReady',
@@ -135,7 +131,6 @@ export const failoverKinds = {
   'split-brain': {
     severity: 'error',
     title: 'Split brain',
-    isSelfExplanatory: true,
     cause:
       'VRRP advertisements are blocked between the firewalls. Only one MASTER is the active node. The other sends its new flows there, if the member link works.',
     remedy:
@@ -151,7 +146,6 @@ export const failoverKinds = {
   'keepalived-stopped': {
     severity: 'error',
     title: 'keepalived is not running',
-    isSelfExplanatory: true,
     cause:
       'No process on that firewall has a VRRP socket. keepalived is stopped, has crashed, or has no usable vrrp_instance.',
     remedy: 'Run `systemctl start keepalived` there, and read `journalctl -u keepalived`.',
@@ -163,7 +157,6 @@ export const failoverKinds = {
   'keepalived-hung': {
     severity: 'error',
     title: 'keepalived hangs',
-    isSelfExplanatory: true,
     cause:
       'Its process is stopped by a signal, is blocked, or gets no CPU time. It can neither take nor give up the VIPs.',
     remedy: 'Run `systemctl restart keepalived` there, and read `journalctl -u keepalived`.',
@@ -175,7 +168,6 @@ export const failoverKinds = {
   'vrrp-fault': {
     severity: 'error',
     title: 'VRRP is in state FAULT',
-    isSelfExplanatory: true,
     cause: 'An interface of the VRRP instance is down, or something that it tracks has failed.',
     remedy:
       'Read `journalctl -u keepalived` on that firewall. It names the interface or the script that has failed. Bring that interface up, or fix what the script checks.',
@@ -187,7 +179,6 @@ export const failoverKinds = {
   'router-unreachable': {
     severity: 'error',
     title: 'A firewall has no route to a router',
-    isSelfExplanatory: true,
     cause:
       'The link or the BGP session to that router is down, or the routing daemon is not running. The routers on both sides then prefer the other firewalls.',
     remedy:
@@ -211,7 +202,6 @@ export const failoverKinds = {
   'failover-hook-failed': {
     severity: 'error',
     title: 'The failover hook has failed',
-    isSelfExplanatory: true,
     cause:
       'The program in failover.hook returned an error or timed out, so the traffic may not follow the active node.',
     remedy:
@@ -223,7 +213,6 @@ export const failoverKinds = {
   'failover-hook-pending': {
     severity: 'warning',
     title: 'The failover hook is moving the traffic',
-    isSelfExplanatory: true,
     cause:
       'The hook of the active node is running, or waits until the hook of another firewall has finished. The traffic may still be on that other firewall.',
     remedy: 'Wait before you switch a firewall off. Each call ends within failover.timeoutMs.',
@@ -244,7 +233,6 @@ export const failoverKinds = {
   'fifo-unused': {
     severity: 'warning',
     title: 'keepalived does not write to the notify FIFO',
-    isSelfExplanatory: true,
     cause:
       'vrrp_notify_fifo in keepalived.conf is missing, has another path than vrrp.fifo, or names the wrong user. raftwalld then infers the VRRP state from the VIPs on the interfaces, and cannot detect the state FAULT.',
     remedy: 'Run `raftwall keepalived-update` on that firewall.',
@@ -256,7 +244,6 @@ export const failoverKinds = {
   'track-file-unused': {
     severity: 'error',
     title: 'keepalived does not use the track file or its liveness script',
-    isSelfExplanatory: true,
     cause:
       'keepalived can give the VIPs to a firewall that is not ready, because only the track file and its script report readiness. Their lines are missing in keepalived.conf, keepalived was not reloaded, or its log shows that it has disabled the script.',
     remedy: 'Run `raftwall keepalived-update` on that firewall.',
@@ -279,7 +266,6 @@ export const failoverKinds = {
   'vrrp-priorities': {
     severity: 'warning',
     title: 'VRRP priorities outweigh readiness',
-    isSelfExplanatory: true,
     cause:
       'The weight of the track file must be equal on all firewalls, and greater than any difference between their priorities. Otherwise a firewall that lacks flows can take the VIPs.',
     remedy: 'Run `raftwall keepalived-update` on each firewall, the MASTER first.',
@@ -289,7 +275,6 @@ export const failoverKinds = {
   'track-file-unwritable': {
     severity: 'error',
     title: 'The track file cannot be written',
-    isSelfExplanatory: true,
     cause: 'Its disk is full or read-only, or raftwalld has no permission for its directory.',
     remedy: 'Free some space, or make the user of raftwalld the owner of the directory.',
     isShared: true,

@@ -9,7 +9,6 @@ export const fileKinds = {
   'config-changed': {
     severity: 'warning',
     title: 'The configuration file has changed',
-    isSelfExplanatory: true,
     cause: 'raftwalld still runs with the earlier settings.',
     remedy:
       'Check the file with `raftwalld --check`, then run `systemctl reload raftwalld`. If this warning stays, restart raftwalld, because a reload cannot apply every key.',
@@ -20,7 +19,6 @@ export const fileKinds = {
   'flows-not-saved': {
     severity: 'warning',
     title: 'Flows are not saved to disk',
-    isSelfExplanatory: true,
     cause:
       'A MASTER saves its deletes to its own disk, and without a quorum its flows too. That disk is full or has failed. A reboot would lose the sessions that opened since the last save, and all sessions if a delete could not be saved.',
     remedy: repairDisk,
@@ -31,7 +29,6 @@ export const fileKinds = {
   'events-not-saved': {
     severity: 'warning',
     title: 'Events are not saved to disk',
-    isSelfExplanatory: true,
     cause:
       'The disk is full or has failed. New events are kept in memory, so a restart of raftwalld would lose them.',
     remedy: repairDisk,

@@ -61,7 +61,6 @@ export const flowKinds = {
   'proof-failed': {
     severity: 'error',
     title: 'There is no proof that a standby has the flows',
-    isSelfExplanatory: true,
     cause:
       "Every two seconds, raftwalld checks that a sample of flows reaches each standby's kernel within a second. This check has failed, and the message names the step.",
     remedy:
@@ -93,7 +92,6 @@ export const flowKinds = {
   'sessions-unproven': {
     severity: 'warning',
     title: 'Some sessions are unproven',
-    isSelfExplanatory: true,
     cause:
       'They are replicated, but a standby cannot test their path before it takes over. For example, only the MASTER has an address, a route or a tunnel there.',
     remedy: drillRemedy,
@@ -107,7 +105,6 @@ export const flowKinds = {
   'table-nearly-full': {
     severity: 'warning',
     title: 'The replicated table is nearly full',
-    isSelfExplanatory: true,
     cause: 'The table is above 85 % of its limit. At the limit, new flows are not replicated.',
     remedy:
       'Raise the limit with `raftwall flows limit COUNT`, or exclude more flows with capture.filter.',
@@ -129,7 +126,6 @@ export const flowKinds = {
   'tables-differ': {
     severity: 'error',
     title: 'The tables of two members differ',
-    isSelfExplanatory: true,
     cause: 'This is a bug in raftwall, or faulty memory.',
     remedy:
       'Save the output of `raftwall verify` for a bug report. Then run `raftwall verify --repair`.',
@@ -141,7 +137,6 @@ export const flowKinds = {
   'asymmetric-traffic': {
     severity: 'error',
     title: 'Traffic is asymmetric',
-    isSelfExplanatory: true,
     cause:
       'The routes lead the two directions of a flow through different firewalls. The firewall that gets the replies lacks the flow and drops them, so new sessions do not open.',
     remedy: `${allowAsymmetry} Or route both directions through one firewall; this problem then ends after 5 minutes.`,
@@ -180,7 +175,6 @@ export const flowKinds = {
   'sync-rules-missing': {
     severity: 'error',
     title: 'The rules that hold packets are not installed',
-    isSelfExplanatory: true,
     cause:
       'raftwalld is running, but cannot renew or reinstall the nftables table inet raftwall. New flows in mode sync are replicated as in mode async, and sessions on asymmetric paths do not open.',
     remedy:

@@ -7,7 +7,6 @@ export const harmKinds = {
   'events-lost': {
     ...counted,
     title: 'Conntrack events were lost',
-    isSelfExplanatory: true,
     cause:
       'Flows changed faster than raftwalld could read their events. They are replicated late, by a resync.',
     remedy:
@@ -17,7 +16,6 @@ export const harmKinds = {
   'queue-overflow': {
     ...counted,
     title: 'A queue of raftwalld overflowed',
-    isSelfExplanatory: true,
     cause:
       'Flows changed faster than they could be committed or written to the kernel. They are replicated late, by a resync.',
     remedy:
@@ -36,7 +34,6 @@ export const harmKinds = {
   'flows-incomplete': {
     ...counted,
     title: 'Flows were replicated only in part',
-    isSelfExplanatory: true,
     cause:
       'The kernel refused a helper, labels or an expectation, or a flow lacks its TCP sequence adjustment. Such flows and their related connections can fail after a failover.',
     remedy:
@@ -46,7 +43,6 @@ export const harmKinds = {
   'kernel-data-unexpected': {
     ...counted,
     title: 'The kernel returned unexpected data',
-    isSelfExplanatory: true,
     cause:
       'A netlink message could not be parsed, or the kernel differed from the table after a resync. This may be a bug in raftwall.',
     remedy: 'Save the output of `raftwall verify` and `uname -r` for a bug report.',

@@ -13,7 +13,6 @@ export const hostKinds = {
   'kernel-events-off': {
     ...error,
     title: 'Conntrack events are turned off',
-    isSelfExplanatory: true,
     cause: 'New flows on that firewall emit no events, so only a resync replicates them.',
     remedy:
       'Run `sysctl -w net.netfilter.nf_conntrack_events=1` there, and put it into /etc/sysctl.d.',
@@ -54,7 +53,6 @@ export const hostKinds = {
   'keepalived-misconfigured': {
     ...error,
     title: 'keepalived.conf has an error, or does not fit raftwall.yaml',
-    isSelfExplanatory: true,
     cause:
       'An instance, a sync group, a user, nopreempt or advert_int is wrong. The VIPs may then stay on a firewall that is not ready.',
     remedy:
@@ -75,7 +73,6 @@ export const hostKinds = {
   'conntrackd-running': {
     ...error,
     title: 'conntrackd replicates flows too',
-    isSelfExplanatory: true,
     cause:
       "conntrackd and raftwalld write each other's flows back, which breaks sessions. At a move, conntrackd's notify script can also flush the conntrack table.",
     remedy:
@@ -94,7 +91,6 @@ export const hostKinds = {
     severity: 'warning',
     isShared: true,
     title: 'IPVS connections are not synchronized',
-    isSelfExplanatory: true,
     cause:
       'IPVS has its own connection table, which raftwall does not replicate. A failover loses the balanced connections.',
     remedy:
@@ -123,7 +119,6 @@ export const hostKinds = {
   'kernel-sizing': {
     ...advice,
     title: 'A kernel table or buffer is small',
-    isSelfExplanatory: true,
     cause: 'nf_conntrack_max, nf_conntrack_buckets or the event buffer may not suffice under load.',
     remedy:
       'Raise nf_conntrack_max to kernel.maxEntries, if that key is set. Raise nf_conntrack_buckets to a quarter of nf_conntrack_max. Leave kernel.eventBufferBytes at its default. If raftwalld runs in a container, raise net.core.rmem_max on the host to kernel.eventBufferBytes.',
@@ -133,7 +128,6 @@ export const hostKinds = {
   'keepalived-settings': {
     ...advice,
     title: 'A setting in keepalived.conf can disturb a failover',
-    isSelfExplanatory: true,
     cause:
       'Timers, priorities, preemption, the initial state, sync groups or users differ from the recommended ones.',
     remedy:
@@ -160,7 +154,6 @@ export const hostKinds = {
   'vip-not-moved': {
     ...advice,
     title: 'keepalived does not move a listed VIP',
-    isSelfExplanatory: true,
     cause: 'The address is in cluster.virtualAddresses, but not in keepalived.conf.',
     remedy:
       'Add the address to keepalived.conf. If all firewalls have that address permanently, remove it from cluster.virtualAddresses instead.',
@@ -180,7 +173,6 @@ export const hostKinds = {
   'state-not-replicated': {
     ...advice,
     title: 'The firewall keeps state that a failover loses',
-    isSelfExplanatory: true,
     cause:
       'The firewall uses a feature that keeps its own state, such as a quota, a flowtable, a local proxy or IPVS. raftwall does not replicate that state. The message names the feature. Connections to a local proxy break at a failover. Those in a software flowtable survive, and are offloaded again.',
     remedy:
@@ -212,7 +204,6 @@ export const hostKinds = {
   'config-warning': {
     ...advice,
     title: 'raftwall.yaml has a risky setting',
-    isSelfExplanatory: true,
     cause: 'The setting is valid, but weakens replication or security.',
     remedy:
       'Change the key that the message names, unless it is intended. `raftwalld --check` on that member prints the recommended setting.',
@@ -222,7 +213,6 @@ export const hostKinds = {
   'config-invalid': {
     severity: 'error',
     title: 'A configuration file is unreadable or invalid',
-    isSelfExplanatory: true,
     cause:
       'raftwall.yaml or keepalived.conf is missing, has errors, or is not readable for this user.',
     remedy:

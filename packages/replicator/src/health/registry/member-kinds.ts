@@ -6,7 +6,6 @@ export const memberKinds = {
   'no-quorum': {
     severity: 'error',
     title: 'No quorum',
-    isSelfExplanatory: true,
     cause:
       'This node cannot reach a majority of the voting members, or they have not elected a leader yet. New flows are not committed, so a failover can lose them. The firewalls keep forwarding, except in the VRRP mode strict.',
     remedy:
@@ -28,7 +27,6 @@ export const memberKinds = {
   'member-link-down': {
     severity: 'warning',
     title: 'One of the links to a member is down',
-    isSelfExplanatory: true,
     cause:
       'The link has no carrier, or the member lacks its address on that link. The link may also drop large packets, or all packets in one direction. Replication goes on over another link.',
     remedy:
@@ -42,7 +40,6 @@ export const memberKinds = {
   'member-unreachable': {
     severity: 'error',
     title: 'A member is unreachable',
-    isSelfExplanatory: true,
     cause:
       'The firewall is down, raftwalld hangs or is not running there, or the member port is blocked.',
     remedy:
@@ -67,7 +64,6 @@ export const memberKinds = {
   'member-one-way': {
     severity: 'error',
     title: 'A member is connected in one direction only',
-    isSelfExplanatory: true,
     cause:
       'The member port is blocked in one direction. Each member must be able to connect to every other member.',
     remedy: 'Accept TCP to the member port from all other members, on every firewall.',
@@ -79,7 +75,6 @@ export const memberKinds = {
   'member-address-changed': {
     severity: 'error',
     title: "A member's address has changed",
-    isSelfExplanatory: true,
     cause:
       'The cluster has another address for that member. An edit of cluster.members changes the address only in a cluster that has peers.secretFile.',
     remedy: `Restore the old address of that firewall. To keep the new one, ${rejoin}. Use the new address in those steps. With peers.secretFile, instead put the new address into cluster.members on every member, and run \`raftwall up\` there.`,
@@ -91,7 +86,6 @@ export const memberKinds = {
   'cluster-name-mismatch': {
     severity: 'error',
     title: 'A member has another cluster name',
-    isSelfExplanatory: true,
     cause: 'cluster.name differs between the two nodes, so they refuse each other.',
     remedy: `Correct cluster.name on the firewall that has the wrong name. Then ${rejoin}.`,
     isConnection: true,
@@ -101,7 +95,6 @@ export const memberKinds = {
   'member-certificate-untrusted': {
     severity: 'error',
     title: "A member's certificate is from another CA",
-    isSelfExplanatory: true,
     cause: 'The CA in peers.tls.ca of this node did not sign the certificate of that member.',
     remedy:
       "Copy the files of peers.tls.ca and peers.tls.caKey from a working member to the firewall that differs, and run `systemctl reload raftwalld` there. If peers.tls.caKey is not set, also give that firewall a new certificate from the cluster's CA.",
@@ -112,7 +105,6 @@ export const memberKinds = {
   'member-certificate-expired': {
     severity: 'error',
     title: "A member's certificate is expired or not valid yet",
-    isSelfExplanatory: true,
     cause:
       'The certificate is outside its validity period, or the clock of this firewall is wrong.',
     remedy: renew,
@@ -123,7 +115,6 @@ export const memberKinds = {
   'member-refused': {
     severity: 'error',
     title: 'The handshake with a member fails',
-    isSelfExplanatory: true,
     cause:
       'The two nodes differ in peers.tls or vrrp.groups, or the node at that address has another node.id than the member list gives. The handshake also fails if this node is not a member, if the data directory of one node was emptied or recovered, or if their releases are too far apart.',
     remedy: `Correct the setting that the message names. If it names a release, follow operations/upgrade.md in the manual. If a firewall was removed, has lost its data, or has data from before a recovery, ${rejoin}.`,
@@ -141,7 +132,6 @@ export const memberKinds = {
   'node-cloned': {
     severity: 'error',
     title: 'This node is a clone of a member',
-    isSelfExplanatory: true,
     cause:
       "Another machine with the same node.id and data runs at this member's address, as after a VM was cloned. The cluster goes on with that machine.",
     remedy:
@@ -163,7 +153,6 @@ export const memberKinds = {
   'two-voters': {
     severity: 'warning',
     title: 'The cluster has two voters',
-    isSelfExplanatory: true,
     cause:
       'While one of the two is down, you cannot add members or change cluster settings, and changes of API tokens apply only locally. If the other then loses power too, the sessions that opened in its last seconds are lost. With a large table, that period can be minutes.',
     remedy: `${pairFailover} A witness is a third member that votes and stores the flows, but carries no traffic. Add one to keep the quorum while a firewall is down.`,

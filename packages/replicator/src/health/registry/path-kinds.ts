@@ -17,7 +17,6 @@ export const pathKinds = {
   'path-failed': {
     severity: 'error',
     title: 'A firewall cannot forward on a path',
-    isSelfExplanatory: true,
     cause:
       'The cabling, the switch port or the network configuration of that firewall differs from that of the others. Sessions on that path fail while that firewall carries them.',
     remedy:
@@ -52,7 +51,6 @@ export const pathKinds = {
   'move-failed': {
     severity: 'error',
     title: 'Sessions have failed on the firewall that has the traffic',
-    isSelfExplanatory: true,
     cause:
       'Live sessions stopped when they moved to that firewall. It has the traffic because the move was forced, or because the other firewall has a fault too.',
     remedy:

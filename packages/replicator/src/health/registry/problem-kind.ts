@@ -30,8 +30,6 @@ export interface ProblemKind {
   /** `error`: sessions fail, a failover now could lose some, or a member is lost. `warning`: the cluster works, but needs attention. */
   readonly severity: ProblemSeverity;
   readonly title: string;
-  /** The title repeats the code or the cause, so a short listing may leave it out. */
-  readonly isSelfExplanatory?: true;
   readonly cause: string;
   readonly remedy: string;
   /** By reason. `remedy` has them all. */

@@ -18,7 +18,6 @@ export const sharedStateKinds = {
   'set-missing': {
     ...setRisk,
     title: 'A replicated set does not exist',
-    isSelfExplanatory: true,
     cause:
       'raftwall copies elements, but it creates neither sets nor rules. A standby is not ready while it lacks a set that has elements.',
     remedy:
@@ -28,7 +27,6 @@ export const sharedStateKinds = {
   'set-type-differs': {
     ...setRisk,
     title: 'A replicated set has different types',
-    isSelfExplanatory: true,
     cause:
       'Elements are copied only between firewalls on which the set has the same type. A standby is not ready while it cannot store the elements of the active node.',
     remedy: 'Declare the set with the same type and flags on all firewalls.',
@@ -36,7 +34,6 @@ export const sharedStateKinds = {
   'set-unsupported': {
     ...setRisk,
     title: 'A set cannot be copied safely',
-    isSelfExplanatory: true,
     cause:
       'A copy of its elements would match other packets than the original, so the set is not replicated.',
     remedy:
@@ -46,7 +43,6 @@ export const sharedStateKinds = {
     severity: 'warning',
     isAdvice: true,
     title: 'A poll can make `ipset swap` fail',
-    isSelfExplanatory: true,
     cause:
       'raftwalld lists each replicated ipset regularly, and the kernel refuses a swap while a large ipset is being listed. raftwalld postpones its listing while a script fills the temporary set for a swap. The swap can still fail if the script pauses before it, or runs for over 10 s.',
     remedy: 'Have the script repeat a swap that fails.',
@@ -55,7 +51,6 @@ export const sharedStateKinds = {
   'set-incomplete': {
     ...setRisk,
     title: 'Elements of a set are not replicated',
-    isSelfExplanatory: true,
     cause:
       'The set is full on this firewall, two ranges overlap, its type or flags were changed, or the limit of elements is reached.',
     remedy:
@@ -65,7 +60,6 @@ export const sharedStateKinds = {
     severity: 'warning',
     showAfterMs: 2_900,
     title: 'Changes of a set are not saved to disk',
-    isSelfExplanatory: true,
     cause:
       'Without a quorum, a firewall saves the changes of its sets to its own disk. That disk has failed, or there are too many changes. At most 250,000 changes of elements are saved. Ipsets and sets that rules fill have a further limit: after a burst of 30,000 each, they share about 50 new or renewed IPv4 elements a second.',
     remedy: 'Bring the missing members back. After a disk error, check the free space and `dmesg`.',
@@ -75,7 +69,6 @@ export const sharedStateKinds = {
     severity: 'warning',
     isShared: true,
     title: 'A firewall has forwarded with old sets',
-    isSelfExplanatory: true,
     cause:
       'It started without a quorum, and could not reach the members that had newer elements. Its sets are up to date now. But a blocked host may have opened sessions meanwhile, and these stay open.',
     remedy:

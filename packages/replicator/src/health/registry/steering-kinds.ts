@@ -8,7 +8,6 @@ export const steeringKinds = {
     ...shared,
     risksSessions: true,
     title: 'A firewall cannot steer',
-    isSelfExplanatory: true,
     cause:
       'An interface of the section steering cannot be used, or the rules cannot be loaded. New connections fail if one of their directions reaches this firewall.',
     remedy:
@@ -18,7 +17,6 @@ export const steeringKinds = {
     ...shared,
     risksSessions: true,
     title: 'A steering path does not work',
-    isSelfExplanatory: true,
     cause:
       'Ethernet frames do not pass between two firewalls on that interface. A link is down, a switch isolates its ports, or the firewalls share no segment.',
     remedy:
@@ -33,7 +31,6 @@ export const steeringKinds = {
     ...shared,
     risksSessions: true,
     title: 'Some traffic is not steered',
-    isSelfExplanatory: true,
     cause:
       "Packets are steered only on the listed interfaces, and not if they are for one firewall's own address. The replies to these connections reach a firewall that lacks their flow.",
     remedy:
@@ -66,7 +63,6 @@ export const steeringKinds = {
   'steering-incomplete': {
     ...shared,
     title: 'Not all firewalls steer',
-    isSelfExplanatory: true,
     cause:
       'Steering begins when every reachable firewall is ready and has the section steering in its configuration. Until then, new connections fail on asymmetric paths.',
     remedy:
