@@ -189,10 +189,12 @@ function planText(
     plan.configChange?.before ? 'restart raftwalld' : 'start raftwalld',
     ...(editsKeepalived(plan.config) ? ['reload or start keepalived'] : []),
   ];
+  // A step of `up` may write files too.
+  const changesNoFile = changes.length + plan.grants.length === 0 && !setup.actions?.length;
   const lines = [
     ...changes.map((it) => changeText(it, scope)),
     ...plan.grants.map((it) => grantText(it, machine)),
-    ...(changes.length + plan.grants.length === 0 ? ['The files need no change.'] : []),
+    ...(changesNoFile ? ['The files need no change.'] : []),
     ...changes.flatMap(({ backup }) => (backup === null ? [] : `Backup: ${backup}`)),
     ...(newNode === null ? [] : [`Keys and certificates: ${dirname(machine.pki.ca)}`]),
     ...(setup.actions?.map((it) => `Step: ${it}`) ?? [

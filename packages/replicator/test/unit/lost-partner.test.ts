@@ -31,7 +31,7 @@ it('M9 a standby that stays BACKUP names the member link, and advises no removal
 
   fw2.node.setVrrp('MASTER');
   expect(problemOf(fw2, 'member-unreachable').cause).toMatch(/^The firewall is down/);
-  expect(problemOf(fw2, 'no-quorum').remedy).toContain('members remove fw1 --force');
+  expect(problemOf(fw2, 'no-quorum').remedy).toMatch(/members remove fw1 --force.*raftwall up/);
 });
 
 it.each([

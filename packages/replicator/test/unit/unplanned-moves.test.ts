@@ -41,6 +41,7 @@ it('answers on one interface prove nothing, also when the dead firewall has expi
 it('a failover without traffic proves nothing', async () => {
   const result = await resultsAfter(({ active }) => active.losePower(), false);
   expect(result).toMatchObject({ move: 'failover', result: 'untested' });
+  expect(result.message).toContain('no TCP traffic to judge');
 });
 
 it.each([

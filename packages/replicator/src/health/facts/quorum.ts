@@ -90,5 +90,5 @@ function linkRemedy(
 function lostPartnerRemedy({ node, members }: BareStatus): string | undefined {
   const partner = partnerOf(node, members);
   if (partner === null) return undefined;
-  return `Repair ${partner} or its link. If it is lost permanently, run \`raftwall members remove ${partner} --force\` on ${node}.`;
+  return `Repair ${partner} or its link. If it is lost permanently, run \`raftwall members remove ${partner} --force\` on ${node}. With peers.secretFile, run \`raftwall up\` on a new machine instead, which replaces it.`;
 }

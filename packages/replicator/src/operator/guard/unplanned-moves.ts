@@ -96,7 +96,7 @@ export class UnplannedMoves {
 /** The answers on one interface may be those of a session with the firewall itself. */
 function resultOf(answered: readonly string[], silent: readonly string[]): Result {
   if (answered.length === 0)
-    return { result: 'untested', message: 'No host answered TCP traffic after the move.' };
+    return { result: 'untested', message: 'raftwalld saw no TCP traffic to judge it by.' };
   const answers = `Hosts on ${listText(answered)} answered TCP traffic.`;
   if (silent.length === 0) return { result: 'passed', message: answers };
   const message = `${answers} No host on ${listText(silent)} did.`;
