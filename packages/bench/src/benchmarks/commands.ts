@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Benchmark, Options, Sample } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
@@ -14,6 +14,7 @@ const parts: Readonly<Record<string, (operator: Operator, lab: Lab) => Promise<v
   compare,
   change,
   mark,
+  offline,
   move,
   delete: deleteFlows,
 };
@@ -22,7 +23,7 @@ export const commands: Benchmark = {
   name: 'commands',
   title: 'Commands and API routes',
   method: `Each command that works on a running pair is timed once on the active node, without flows and with ${tableFlows.toLocaleString('en')}.
-So are the routes that monitors and the dashboard read. Tokens need a cluster from \`init\`, and are left out. The slowest come first.`,
+So are the routes that monitors and the dashboard read, and the commands for a stopped member. Tokens need a cluster from \`init\`, and are left out. The slowest come first.`,
   rows: [],
   sides: ['raftwall'],
   cases: Object.keys(parts),
@@ -92,6 +93,19 @@ async function change(operator: Operator, { cluster }: Lab): Promise<void> {
 
 async function mark(operator: Operator): Promise<void> {
   await operator.run('flows mark 1 --sport 20000', 'flows mark 2 --all');
+}
+
+/** They work on a backup, in a directory without a daemon. */
+async function offline(operator: Operator, { cluster, active }: Lab): Promise<void> {
+  const directory = mkdtempSync(join(cluster.directory, 'offline-'));
+  const [config, backup] = [join(directory, 'raftwall.yaml'), join(directory, 'backup')];
+  await active.raftwall.command(['snapshot', 'save', backup]);
+  const text = readFileSync(join(active.directory, 'run/raftwall.yaml'), 'utf8')
+    .replaceAll(active.dataDirectory, join(directory, 'data'))
+    .replaceAll(active.raftwall.socket, join(directory, 'socket'));
+  writeFileSync(config, text);
+  for (const command of [`snapshot restore ${backup}`, 'recover --yes'])
+    await operator.run(`${command} --config ${config}`);
 }
 
 async function move(operator: Operator, { cluster, active, standbys }: Lab): Promise<void> {
