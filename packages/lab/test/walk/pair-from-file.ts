@@ -7,7 +7,7 @@ import { blockOf, quoted, stepsOf } from './readme.ts';
 
 export const AS_CODE = 'docs/operations/as-code.md';
 export const CONFIG = '/etc/raftwall/raftwall.yaml';
-export const SECRET = '/etc/raftwall/secret';
+const SECRET = '/etc/raftwall/secret';
 export const UP = quoted(AS_CODE, 'raftwall up');
 export const INSTALL = stepsOf('README.md')[0].script;
 
