@@ -16,10 +16,10 @@ const inside =
 
 async function stopThread({ victim, pick }, isWanted) {
   const { pid } = victim.raftwall;
-  const waitsIn = (id) => readFileSync(`/proc/${pid}/task/${id}/wchan`, 'utf8');
+  const nameOf = (id) => readFileSync(`/proc/${pid}/task/${id}/comm`, 'utf8').trim();
   const find = () => {
     const found = readdirSync(`/proc/${pid}/task`).filter(
-      (id) => Number(id) !== pid && isWanted(waitsIn(id)),
+      (id) => Number(id) !== pid && isWanted(nameOf(id)),
     );
     return found.length > 0 ? found : null;
   };
@@ -66,7 +66,7 @@ const onAnyFirewall = {
     await namespace.ip([`rule add ipproto tcp sport ${port} blackhole`]);
   },
   'stuck-thread': (scene) => stopThread(scene, () => true),
-  'stuck-event-thread': (scene) => stopThread(scene, (call) => /skb|sleep/.test(call)),
+  'stuck-event-thread': (scene) => stopThread(scene, (name) => name === 'raftwall-data'),
   'stuck-kernel-writes': inside({ applierDelayMs: 60_000 }),
   'kernel-writes-take-50-ms': inside({ applierDelayMs: 50 }),
   'kernel-writes-take-400-ms': inside({ applierDelayMs: 400 }),
