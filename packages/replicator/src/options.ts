@@ -305,7 +305,7 @@ export const activityDefaults: ActivityOptions = {
 export interface ReadinessOptions {
   /** After this time without a quorum, a node is no longer ready. An active node then restarts its capture when the quorum returns. */
   readonly quorumLostMs: number;
-  /** A standby is not ready while a committed change has waited this long to be written into its kernel. */
+  /** A standby is no longer ready when a committed change has waited this long to be written into its kernel. */
   readonly lagMsMax: number;
   /** A node that is not ready for so long logs the reason. */
   readonly deadlineMs: number;

@@ -38,6 +38,12 @@ export interface ForwardingFault {
   readonly text: string;
 }
 
+/**
+ * To become ready, a standby may lag this much, which is far less than to stay ready. The verdict has ignored it so far,
+ * and it may win the next VRRP election before a proof has shown what it lacks.
+ */
+const caughtUpMsMax = 500;
+
 /** null when the node is ready. */
 export function notReadyOf(
   options: RoleOptions,
@@ -115,12 +121,12 @@ export function obstacleOf(
   if (state.injection === 'blocked' && !facts.isTableEmpty) {
     return { reason: 'no-active-node', text: 'no heartbeat from an active node since startup' };
   }
-  return impairmentOf(facts) ?? pathFaultOf(state, facts) ?? lagOf(options, facts);
+  return impairmentOf(facts) ?? pathFaultOf(state, facts) ?? lagOf(facts);
 }
 
-function lagOf({ readiness }: RoleOptions, { nowMs, waitingSinceMs }: Facts): NotReady | null {
-  if (nowMs < waitingSinceMs + readiness.lagMsMax) return null;
-  const text = `its kernel is more than ${readiness.lagMsMax / 1_000} s behind the replicated flows`;
+function lagOf({ nowMs, waitingSinceMs }: Facts): NotReady | null {
+  if (nowMs < waitingSinceMs + caughtUpMsMax) return null;
+  const text = `its kernel is more than ${caughtUpMsMax / 1_000} s behind the replicated flows`;
   return { reason: 'catching-up', text };
 }
 

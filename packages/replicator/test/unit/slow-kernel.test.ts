@@ -71,6 +71,23 @@ describe('a standby whose kernel takes 1,000 entries a second', () => {
     expect(fw2.trackFile).toBe(1);
   });
 
+  it('V2 does not become ready again while new flows keep it seconds behind', {
+    tags: ['long'],
+  }, async () => {
+    const { clock, fw1, fw2 } = await busy(site, 4_000);
+    let flows = 4_000;
+    const loadUntil = async (trackFile: number): Promise<void> => {
+      for (let ms = 0; fw2.trackFile !== trackFile; ms += 100) {
+        expect(ms).toBeLessThan(30_000);
+        for (let at = 0; at < 70; at += 1) fw1.kernel.born(query(flows++));
+        await clock.advance(100);
+      }
+    };
+    await loadUntil(0);
+    await loadUntil(1);
+    expect(fw1.kernel.count() - fw2.kernel.count()).toBeLessThan(500);
+  });
+
   it('V2 stays ready through a short backlog', async () => {
     const { clock, fw2 } = await busy(site, 2_000);
     for (let ms = 0; ms < 5_000; ms += 100) {
