@@ -27,7 +27,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness|survival/,
     site: 'sync-pair-reuse',
-    seed: 13,
+    seed: 1,
   },
   {
     guard: 'a node is ready only when its kernel has caught up',
@@ -117,7 +117,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a planned move waits until keepalived has noticed a dead standby',
     patches: [patch('role/contact.ts', 'noticedMs = 6_000', 'noticedMs = 0')],
     found: /rank/,
-    seed: 205,
+    seed: 684,
   },
   {
     guard: 'an isolated MASTER loses to one with a quorum',
@@ -129,7 +129,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a MASTER keeps its value without a quorum',
     patches: [patch('role/rank.ts', 'offered, state.trackValue, Number(hasWon)', 'offered')],
     found: /rank/,
-    seed: 109,
+    seed: 416,
   },
   {
     guard: 'standbys step back for a silent MASTER',
@@ -167,7 +167,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('resync/standby-scan.ts', "action === 'delete' && !isOutdated", 'false')],
     found: /recovery/,
     site: 'sync-pair-reuse',
-    seed: 4,
+    seed: 232,
   },
   {
     guard: 'a touch does not hide a missing flow from a resync',
@@ -180,7 +180,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
     site: 'async-long-faults',
-    seed: 336,
+    seed: 475,
   },
   {
     guard: 'a resync that a snapshot interrupts proves nothing',
@@ -208,7 +208,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
     site: 'async-pair-reuse',
-    seed: 246,
+    seed: 419,
   },
   {
     guard: 'a second MASTER does not become ready',
@@ -268,7 +268,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('data-thread/commits.ts', 'else if (!known.isLogged) continue;')],
     found: /opening|forwarding|survival|recovery|no return/,
     site: 'hasty',
-    seed: 9,
+    seed: 10,
   },
   {
     guard: 'a held reply waits for the kernels or the commit',
@@ -329,7 +329,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('health/judge/plans.ts', 'isAmong(problem, it.codes, it.reasons)', 'true')],
     found: /lasting fault/,
     site: 'verdict',
-    seed: 12,
+    seed: 13,
   },
   {
     guard: 'a member reports the problems of its host',
