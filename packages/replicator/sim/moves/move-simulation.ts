@@ -1,5 +1,7 @@
+import type { FlowFields } from '@raftwall/flow-table';
 import { problem } from '../../src/health/registry/problems.ts';
 import { serverAddress } from '../connection.ts';
+import { isSynthetic } from '../conntrack-model.ts';
 import type { Machine } from '../machine.ts';
 import { drain, transfer, undrain } from '../operations.ts';
 import type { Host, Observer } from '../sim-host.ts';
@@ -71,8 +73,11 @@ export class MoveSimulation implements Observer {
     );
   }
 
+  onCreated({ id, world }: Host, flow: FlowFields): void {
+    if (!isSynthetic(flow)) world.trace?.(id, `raftwalld creates #${flow.mark}`);
+  }
+
   onApplied(): void {}
-  onCreated(): void {}
   onDeleted(): void {}
   onReleased(): void {}
   onPowerLoss(): void {}
