@@ -32,6 +32,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
 {
   options: Options;
   readonly dependencies: Dependencies;
+  readonly newId: () => string;
   readonly selectors: GroupSelectors;
   readonly events = new EventLog();
   readonly flowFeed: FlowFeed;
@@ -74,6 +75,7 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
       appliedIndex: () => this.#appliedIndex,
       wake: () => this.#wake(),
     };
+    this.newId = context.newId;
     this.parts = makeNodeParts(options, context, this.selectors, firewall);
     this.groups = this.parts.firewall?.groups ?? [];
     this.onApplied(appliedIndex);

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { RefusalError } from '../../errors.ts';
 import { activeOf } from '../../role/state.ts';
 import { until } from '../../tasks.ts';
@@ -95,7 +94,7 @@ export class Drill {
     let visit: Promise<Visit> | undefined;
     let back: DrillMove | undefined;
     const guarded = await guard.begin(
-      { id: randomUUID(), kind: 'drill', groups: [group], targets: [target] },
+      { id: this.#node.newId(), kind: 'drill', groups: [group], targets: [target] },
       {
         isAlways: plan.returns,
         onJudged: async (mustReturn) => {

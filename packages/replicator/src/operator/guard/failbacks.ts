@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import type { MoveBars } from '../../moves/move-bars.ts';
 import { never } from '../../role/deadlines.ts';
 import { activeOf } from '../../role/state.ts';
@@ -53,7 +52,7 @@ export class Failbacks {
     if (origin === options.node) return;
     if (origin !== null) {
       if (await this.#isWorse(group, origin)) return;
-      const id = randomUUID();
+      const id = this.#node.newId();
       const plan: MovePlan = {
         id,
         kind: 'failback',

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import type { MoveBars } from '../../moves/move-bars.ts';
 import { until } from '../../tasks.ts';
 import type { Switchover } from '../changes/switchover.ts';
@@ -50,7 +49,7 @@ export class HandOvers {
     };
     const groups = [group.name];
     const move = await guard.begin(
-      { id: randomUUID(), kind: 'hand-over', groups, targets },
+      { id: this.#node.newId(), kind: 'hand-over', groups, targets },
       ownReturn,
     );
     await until(clock, () => !group.state.paths.givesWay, { timeoutMs: pendingMs });

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { RefusalError } from '../../errors.ts';
 import { plainText } from '../../health/report.ts';
 import type { MoveBars } from '../../moves/move-bars.ts';
@@ -194,7 +193,7 @@ export class PlannedMoves {
   /** @returns nothing if the origin cannot judge the move */
   async #begin(origin: string, move: Omit<MovePlan, 'id'>): Promise<Begun[]> {
     if (move.targets.length === 0) return [];
-    const plan: MovePlan = { id: randomUUID(), ...move };
+    const plan: MovePlan = { id: this.#node.newId(), ...move };
     const options = { timeoutMs: beginMs, isAwaited: () => isReachable(this.#node, origin) };
     const answer = await this.#node.parts.calls.ask(origin, beginMove, plan, options);
     if (answer === 'busy' && !plan.isForced) throw busyError();

@@ -67,6 +67,7 @@ export interface AdministeredNode extends TableNode {
   readonly events: EventLog;
   readonly flowFeed: FlowFeed;
   readonly coverage: CoverageBoard;
+  readonly newId: () => string;
   readonly dependencies: TableNode['dependencies'] & {
     readonly counters: ReplicatorCounters;
     readonly logger: Logger;
