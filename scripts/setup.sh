@@ -18,6 +18,7 @@ TESTS=(
   chromium=chromium prlimit=util-linux mkfs.ext4=e2fsprogs tc=iproute2 tcpdump=tcpdump ping=iputils-ping
   systemd-analyze=systemd strace=strace lintian=lintian groff=groff-base mmdebstrap=mmdebstrap shellcheck=shellcheck
   dpkg-deb=dpkg adduser=adduser rpmbuild=rpm rpmlint=rpmlint secilc=secilc systemd-nspawn=systemd-container
+  arping=iputils-arping
 )
 BENCH=(wrk=wrk nginx=nginx-light)
 PATH="$PATH:/usr/sbin:/sbin"
