@@ -50,7 +50,6 @@ export class BlackoutSimulation implements Observer {
   onCreated(host: Host, flow: FlowFields): void {
     const { world, clients } = this.#site;
     const connection = clients.all[flow.mark - 1]!;
-    world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
     if (world.nowMs < this.#cutAtMs || connection.openedAtMs > this.#cutAtMs) return;
     if (this.#isRefused) world.fail(`stale: ${host.id} restores ${connection} by a wrong clock`);
     if (this.#hasExpired(connection) && host.instances[connection.endpoint.group]!.hasVip)

@@ -114,7 +114,6 @@ export class Invariants implements Observer {
 
   onCreated(host: Host, flow: FlowFields): void {
     const { clients, world } = this.#site;
-    world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
     this.#createdAtMs.set(`${host.id} ${flow.mark}`, world.nowMs);
     const connection = clients.all[flow.mark - 1];
     if (connection?.dueAtMs === Number.POSITIVE_INFINITY && connection.key === originalKeyOf(flow))

@@ -103,10 +103,6 @@ export class RoutedInvariants implements Observer, ClientsObserver {
     this.#onLost(connection, `forwarding: ${host.id} deletes ${connection}, which it forwards`);
   }
 
-  onCreated(host: Host, { mark }: { readonly mark: number }): void {
-    host.world.trace?.(host.id, `raftwalld creates #${mark}`);
-  }
-
   onStart(host: Host): void {
     this.#site.machine(host.id).daemon!.member.events.onEvent(({ kind, message }) => {
       if (kind === 'snapshot') host.world.trace?.(host.id, `event: ${message}`);

@@ -15,6 +15,7 @@ import { Admin, type AdminSources } from '../src/operator/admin.ts';
 import { TrafficJudge } from '../src/operator/guard/traffic-judge.ts';
 import { HealthWatch } from '../src/operator/status/health-watch.ts';
 import type { Activity, Consensus, Logger, Outcome, VrrpState } from '../src/ports.ts';
+import { isSynthetic } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';
 import { CountingModel } from './moves/counting-model.ts';
 import { SimArrivalQueue } from './sim-arrival-queue.ts';
@@ -77,7 +78,10 @@ export class SimDaemon {
       random,
       eventStallMs: host.plan.eventStallMs,
       dumpMs: () => plan.dumpMs * random.between(0.5, 1),
-      onCreated: (flow) => observer.onCreated(host, flow),
+      onCreated: (flow) => {
+        if (!isSynthetic(flow)) world.trace?.(host.id, `raftwalld creates #${flow.mark}`);
+        observer.onCreated?.(host, flow);
+      },
       onDeleted: (entry) => observer.onDeleted(host, entry),
       onEvent: (flow) => {
         if (isReplied(flow)) host.reported.add(flow.mark);

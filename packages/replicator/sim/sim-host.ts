@@ -37,7 +37,7 @@ export interface Observer {
   /** The daemon has deleted an entry of its kernel. */
   onDeleted(host: Host, entry: Entry): void;
   /** The daemon has created an entry in its kernel. */
-  onCreated(host: Host, flow: FlowFields): void;
+  onCreated?(host: Host, flow: FlowFields): void;
   /** The daemon has released the first reply of this entry. */
   onReleased(host: Host, entry: Entry, heldMs: number): void;
   /** One machine is about to lose power. The connections that are open now have to survive. */

@@ -1,7 +1,5 @@
-import type { FlowFields } from '@raftwall/flow-table';
 import { problem } from '../../src/health/registry/problems.ts';
 import { serverAddress } from '../connection.ts';
-import { isSynthetic } from '../conntrack-model.ts';
 import type { Machine } from '../machine.ts';
 import { drain, transfer, undrain } from '../operations.ts';
 import type { Host, Observer } from '../sim-host.ts';
@@ -71,10 +69,6 @@ export class MoveSimulation implements Observer {
     this.#arrivals = this.#arrivals.filter(
       (it) => it.machine !== machine || it.atMs < world.nowMs - tieMs,
     );
-  }
-
-  onCreated({ id, world }: Host, flow: FlowFields): void {
-    if (!isSynthetic(flow)) world.trace?.(id, `raftwalld creates #${flow.mark}`);
   }
 
   onApplied(): void {}

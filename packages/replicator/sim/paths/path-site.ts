@@ -1,6 +1,4 @@
-import type { FlowFields } from '@raftwall/flow-table';
 import { Connection } from '../connection.ts';
-import { isSynthetic } from '../conntrack-model.ts';
 import type { Machine } from '../machine.ts';
 import type { Host, Observer } from '../sim-host.ts';
 import { Site } from '../site.ts';
@@ -88,10 +86,6 @@ export class PathSite implements Observer {
       if (node !== this.#active.node) this.moves.push(node);
       this.#active = { epoch, node };
     }
-  }
-
-  onCreated({ id, world }: Host, flow: FlowFields): void {
-    if (!isSynthetic(flow)) world.trace?.(id, `raftwalld creates #${flow.mark}`);
   }
 
   onDeleted(): void {}

@@ -59,10 +59,6 @@ export class VerdictSimulation implements Observer {
     });
   }
 
-  onCreated({ id, world }: Host, flow: FlowFields): void {
-    if (!isSynthetic(flow)) world.trace?.(id, `raftwalld creates #${flow.mark}`);
-  }
-
   onDeleted({ id, world }: Host, { flow }: { readonly flow: FlowFields }): void {
     if (!isSynthetic(flow)) world.trace?.(id, `raftwalld deletes #${flow.mark}`);
   }
