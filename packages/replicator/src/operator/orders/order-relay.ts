@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { formats, topic } from '../../calls/topic.ts';
 import type { FlowOrder } from '../../views/admin-port.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
@@ -48,7 +47,7 @@ export class OrderRelay {
   async run(member: string, step: OrderStep): Promise<StepAnswer> {
     const { options, dependencies, parts } = this.#node;
     if (member === options.node) return await this.#runHere(step).catch(failureOf);
-    const id = randomUUID();
+    const id = this.#node.newId();
     const startMs = dependencies.clock.nowMs();
     const isAwaited = (): boolean => {
       if (this.#offered.has(id)) return dependencies.clock.nowMs() - startMs < fetchMs;
