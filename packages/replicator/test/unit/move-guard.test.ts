@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/log/command.ts';
 import { MoveBars } from '../../src/moves/move-bars.ts';
 import { Admin } from '../../src/operator/admin.ts';
+import { beginMove } from '../../src/operator/guard/guard-topic.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 
 const difference = {
@@ -57,7 +58,13 @@ async function guarded({ problems = [], result = 'passed', mustReturn = result =
     }
     return outcome;
   };
-  return { cluster, bars, actions, masters, run };
+  /** fw2 outranks fw1, and VRRP gives it the VIPs 3 s after fw1 has begun to watch. */
+  const beginFailback = async () => {
+    const plan = { id: 'failback', kind: 'failback', groups: ['default'], targets: ['fw2'] };
+    await cluster.node('fw1').replicator.parts.calls.ask('fw1', beginMove, plan);
+    cluster.clock.setTimer(3_000, () => makeMaster('fw2'));
+  };
+  return { cluster, bars, actions, masters, run, beginFailback };
 }
 
 describe('a planned move', () => {
@@ -93,6 +100,25 @@ describe('a planned move', () => {
     expect(cluster.node('fw1').replicator.parts.departure.isDrained).toBe(false);
     expect(bars.fw2.failure).toBe('Sessions stalled.');
     expect(actions).toMatchObject([{ node: 'fw1', target: 'fw2', isUndone: true }]);
+  });
+
+  it.each([
+    ['a transfer on the MASTER', ({ fw1 }) => fw1.transfer('fw2')],
+    ['a transfer on a third member', ({ fw3 }) => fw3.transfer('fw2')],
+    ['a drain', ({ fw1 }) => fw1.drain()],
+  ])('waits for a failback that began before %s', async (_, command) => {
+    const { run, masters, actions, beginFailback } = await guarded({});
+    await beginFailback();
+    expect(await run(command)).toBeNull();
+    expect(masters).toEqual(['fw2']);
+    expect(actions.filter(({ kind }) => kind === 'move')).toMatchObject([{ move: 'failback' }]);
+  });
+
+  it('does not delay the return of a failback that it waits for', async () => {
+    const { run, masters, beginFailback } = await guarded({ result: 'failed' });
+    await beginFailback();
+    expect(await run(({ fw1 }) => fw1.transfer('fw2'))).toMatch(/has returned to fw1/);
+    expect(masters).toEqual(['fw2', 'fw1', 'fw2', 'fw1']);
   });
 
   it('is made again if the stopped sessions do not resume on the origin either', async () => {

@@ -60,7 +60,8 @@ export class Failbacks {
         targets: [options.node],
       };
       const call = { timeoutMs: beginMs, isAwaited: () => isReachable(this.#node, origin) };
-      if ((await parts.calls.ask(origin, beginMove, plan, call)) === 'busy') return;
+      const answer = await parts.calls.ask(origin, beginMove, plan, call);
+      if (answer === 'busy' || answer === 'failback') return;
       // The rules may have changed meanwhile.
       if ((await this.#isWorse(group, origin)) || !isCandidate(group))
         return void (await parts.calls.ask(origin, endMove, { id, isCancelled: true }));

@@ -25,12 +25,18 @@ export interface MoveOutcome {
   readonly returnError?: string;
 }
 
-/** To the origin. It answers when the move may begin. Release 0.5.0 knows none of these topics, so its moves are not judged. */
-export const beginMove = topic<MovePlan, 'begun' | 'busy'>(
+/**
+ * To the origin. It answers when the move may begin. Release 0.5.0 knows none of these topics, so its moves are not judged.
+ * It answers `failback` if it is busy with one, and `busy` for any other move.
+ */
+export const beginMove = topic<MovePlan, 'begun' | 'busy' | 'failback'>(
   'move-begin',
   formats.json(),
   formats.json(),
 );
+
+/** To the origin. It answers when its failback has been judged, and undone if that was needed. */
+export const awaitFailback = topic<null, true>('move-await', formats.json(), formats.json());
 
 /** To the origin. It answers when it has judged the move. */
 export const endMove = topic<{ readonly id: string; readonly isCancelled: boolean }, MoveOutcome>(

@@ -1,8 +1,10 @@
 import { RefusalError } from '../../errors.ts';
+import { until } from '../../tasks.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
 import type { Switchover } from '../changes/switchover.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import {
+  awaitFailback,
   beginMove,
   endMove,
   expectMove,
@@ -34,20 +36,30 @@ export interface GuardedMove {
   cancel(): void;
 }
 
+/** The longest judgement waits for two calls of a hook, and then for the move back. */
+export const endMs = 200_000;
+
 /** On the firewall that carries the traffic: judges each planned move by real traffic, and undoes a bad one (ADR 6). */
 export class MoveGuard {
   readonly #node: AdministeredNode;
   readonly #dependencies: MoveGuardDependencies;
-  #isBusy = false;
+  /** The move that is being sampled or judged. */
+  #current: MovePlan | null = null;
   #last: (GuardedMove & { readonly id: string }) | null = null;
 
   constructor(node: AdministeredNode, dependencies: MoveGuardDependencies) {
     this.#node = node;
     this.#dependencies = dependencies;
     node.parts.calls.serve(beginMove, async (plan) => {
-      if (this.#isBusy) return 'busy';
+      if (this.#current !== null) return this.#current.kind === 'failback' ? 'failback' : 'busy';
       await this.begin(plan);
       return 'begun';
+    });
+    node.parts.calls.serve(awaitFailback, async () => {
+      const move = this.#current;
+      const hasEnded = (): boolean => move?.kind !== 'failback' || this.#current !== move;
+      await until(node.dependencies.clock, hasEnded, { timeoutMs: endMs });
+      return true as const;
     });
     node.parts.calls.serve(endMove, ({ id, isCancelled }) => {
       if (this.#last?.id !== id) return undefined;
@@ -57,7 +69,7 @@ export class MoveGuard {
   }
 
   get isBusy(): boolean {
-    return this.#isBusy;
+    return this.#current !== null;
   }
 
   /**
@@ -66,8 +78,8 @@ export class MoveGuard {
    * @throws {RefusalError} If another move is being judged.
    */
   async begin(plan: MovePlan, ownReturn?: OwnReturn): Promise<GuardedMove> {
-    if (this.#isBusy) throw busyError();
-    this.#isBusy = true;
+    if (this.isBusy) throw busyError();
+    this.#current = plan;
     const progress = new MoveProgress(this.#node, plan);
     const isUnderWay = plan.kind === 'hand-over';
     if (isUnderWay) progress.start();
@@ -81,7 +93,7 @@ export class MoveGuard {
         return await this.#follow(progress, watch, ownReturn);
       } finally {
         await watch?.close();
-        this.#isBusy = false;
+        this.#current = null;
       }
     };
     const outcome = finish();

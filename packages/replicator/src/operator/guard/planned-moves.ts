@@ -9,8 +9,15 @@ import type { Switchover } from '../changes/switchover.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import { throughLog } from '../member/quorum.ts';
 import type { Comparison } from '../status/status-board.ts';
-import { beginMove, endMove, type MoveOutcome, type MovePlan, moveFailure } from './guard-topic.ts';
-import { busyError } from './move-guard.ts';
+import {
+  awaitFailback,
+  beginMove,
+  endMove,
+  type MoveOutcome,
+  type MovePlan,
+  moveFailure,
+} from './guard-topic.ts';
+import { busyError, endMs } from './move-guard.ts';
 import { differenceOf } from './worse-target.ts';
 
 /** The parts of the daemon that are needed to check and judge a move. */
@@ -32,10 +39,23 @@ interface Begun {
   readonly plan: MovePlan;
 }
 
+interface TransferOptions {
+  readonly isForced: boolean;
+  readonly catchUpMsMax: number;
+}
+
+/** A move could not begin, because its origin is busy with a failback. */
+class FailbackError extends Error {
+  readonly origin: string;
+
+  constructor(origin: string) {
+    super(`${origin} is busy with a failback`);
+    this.origin = origin;
+  }
+}
+
 /** The origin and the target each read their whole conntrack table before a move. */
 export const beginMs = 70_000;
-/** The longest judgement waits for two calls of a hook, and then for the move back. */
-const endMs = 200_000;
 /** How long to wait for the comparison, which reports a new difference of the rules after 6 s. */
 const comparisonMs = 7_000;
 /** A firewall that is in sync becomes ready within this time. */
@@ -63,58 +83,18 @@ export class PlannedMoves {
    * @returns the result of each firewall that has given traffic away
    * @throws {RefusalError} If the target is worse or not ready, or if the traffic has returned.
    */
-  async transfer(
+  transfer(
     target: string,
     group: string | null,
-    { isForced, catchUpMsMax }: { readonly isForced: boolean; readonly catchUpMsMax: number },
+    options: TransferOptions,
   ): Promise<DrillTraffic[]> {
-    const { switchover, status, sources } = this.#dependencies;
-    const names = this.#groupNames.filter((it) => (group ?? it) === it);
-    const move = (before?: () => Promise<void>): Promise<void> =>
-      throughLog(switchover.run(target, group, catchUpMsMax, before));
-    switchover.requireLasting(target, group, status());
-    if (sources === undefined) return await move().then(() => []);
-    if (!isForced) await this.requireNoWorse(target, names);
-    await this.forgive(target);
-    const begun: Begun[] = [];
-    const begin = async (): Promise<void> => {
-      const plan = { kind: 'transfer', targets: [target], isForced } as const;
-      for (const [origin, groups] of this.#origins(names, target))
-        begun.push(...(await this.#begin(origin, { ...plan, groups })));
-      // The rules may have changed meanwhile.
-      if (!isForced) await this.requireNoWorse(target, names);
-    };
-    const outcomes = await this.#judged(begun, () => move(begin));
-    if (outcomes.some((it) => it.hasReturned))
-      await throughLog(switchover.runWhenReady(target, group));
-    return outcomes.flatMap((it) => it.traffic ?? []);
+    return this.#afterFailbacks(() => this.#transfer(target, group, options));
   }
 
   /** @throws {RefusalError} If every other firewall is worse or not ready, or if the traffic has returned. */
-  async drain(isForced: boolean): Promise<void> {
-    const { node } = this.#node.options;
-    const { sources, status } = this.#dependencies;
-    const groups = this.#groupNames.filter((it) => this.#activeOf(it) === node);
-    const carries = groups.length > 0 || this.#node.parts.departure.forwards;
-    if (sources === undefined || !carries) return await this.#node.drain();
-    const others = status().members.filter((it) => it.id !== node && it.reachable && !it.witness);
-    if (isForced && !others.some(({ ready }) => ready))
-      for (const { id } of others) await this.forgive(id);
+  drain(isForced: boolean): Promise<void> {
     const undrains = this.#undrains;
-    const choose = async (ids: readonly string[]): Promise<readonly string[]> =>
-      isForced ? ids : await this.#successors(ids);
-    const candidates = await choose(others.map(({ id }) => id));
-    // The routers spread the share of a standby over firewalls that forward already.
-    if (groups.length === 0) return await this.#node.drain();
-    const begun = await this.#begin(node, { kind: 'drain', groups, targets: candidates, isForced });
-    const move = async (): Promise<void> => {
-      const targets = await choose(candidates);
-      if (undrains !== this.#undrains)
-        throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
-      await this.#node.drain(targets);
-    };
-    const outcomes = await this.#judged(begun, move);
-    if (outcomes.some((it) => it.hasReturned)) await move();
+    return this.#afterFailbacks(() => this.#drain(isForced, undrains));
   }
 
   undrain(): void {
@@ -152,6 +132,79 @@ export class PlannedMoves {
     if ((await this.#node.parts.calls.ask(target, moveFailure, null)) !== true) return;
     const isReady = (): boolean => status().members.some(({ id, ready }) => id === target && ready);
     await until(this.#node.dependencies.clock, isReady, { timeoutMs: readyMs, lookMs: 100 });
+  }
+
+  /**
+   * A failback begins by itself, so an operator cannot avoid it. The command waits for it, and starts again from wherever the traffic is then.
+   * Each traffic group may have a failback of its own.
+   */
+  async #afterFailbacks<T>(command: () => Promise<T>): Promise<T> {
+    for (let failbacks = 0; failbacks <= this.#groupNames.length; failbacks += 1) {
+      try {
+        return await command();
+      } catch (error) {
+        if (!(error instanceof FailbackError)) throw error;
+        const isAwaited = (): boolean => isReachable(this.#node, error.origin);
+        await this.#node.parts.calls.ask(error.origin, awaitFailback, null, {
+          timeoutMs: endMs,
+          isAwaited,
+        });
+      }
+    }
+    throw busyError();
+  }
+
+  async #transfer(
+    target: string,
+    group: string | null,
+    { isForced, catchUpMsMax }: TransferOptions,
+  ): Promise<DrillTraffic[]> {
+    const { switchover, status, sources } = this.#dependencies;
+    const names = this.#groupNames.filter((it) => (group ?? it) === it);
+    const move = (before?: () => Promise<void>): Promise<void> =>
+      throughLog(switchover.run(target, group, catchUpMsMax, before));
+    switchover.requireLasting(target, group, status());
+    if (sources === undefined) return await move().then(() => []);
+    if (!isForced) await this.requireNoWorse(target, names);
+    await this.forgive(target);
+    const begun: Begun[] = [];
+    const begin = async (): Promise<void> => {
+      const plan = { kind: 'transfer', targets: [target], isForced } as const;
+      for (const [origin, groups] of this.#origins(names, target))
+        begun.push(...(await this.#begin(origin, { ...plan, groups })));
+      // The rules may have changed meanwhile.
+      if (!isForced) await this.requireNoWorse(target, names);
+    };
+    const outcomes = await this.#judged(begun, () => move(begin));
+    if (outcomes.some((it) => it.hasReturned))
+      await throughLog(switchover.runWhenReady(target, group));
+    return outcomes.flatMap((it) => it.traffic ?? []);
+  }
+
+  /** @param undrains their count when the operator asked for the drain */
+  async #drain(isForced: boolean, undrains: number): Promise<void> {
+    const { node } = this.#node.options;
+    const { sources, status } = this.#dependencies;
+    const groups = this.#groupNames.filter((it) => this.#activeOf(it) === node);
+    const carries = groups.length > 0 || this.#node.parts.departure.forwards;
+    if (sources === undefined || !carries) return await this.#node.drain();
+    const others = status().members.filter((it) => it.id !== node && it.reachable && !it.witness);
+    if (isForced && !others.some(({ ready }) => ready))
+      for (const { id } of others) await this.forgive(id);
+    const choose = async (ids: readonly string[]): Promise<readonly string[]> =>
+      isForced ? ids : await this.#successors(ids);
+    const candidates = await choose(others.map(({ id }) => id));
+    // The routers spread the share of a standby over firewalls that forward already.
+    if (groups.length === 0) return await this.#node.drain();
+    const begun = await this.#begin(node, { kind: 'drain', groups, targets: candidates, isForced });
+    const move = async (): Promise<void> => {
+      const targets = await choose(candidates);
+      if (undrains !== this.#undrains)
+        throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
+      await this.#node.drain(targets);
+    };
+    const outcomes = await this.#judged(begun, move);
+    if (outcomes.some((it) => it.hasReturned)) await move();
   }
 
   get #groupNames(): string[] {
@@ -196,6 +249,7 @@ export class PlannedMoves {
     const plan: MovePlan = { id: this.#node.newId(), ...move };
     const options = { timeoutMs: beginMs, isAwaited: () => isReachable(this.#node, origin) };
     const answer = await this.#node.parts.calls.ask(origin, beginMove, plan, options);
+    if (answer === 'failback' && !plan.isForced) throw new FailbackError(origin);
     if (answer === 'busy' && !plan.isForced) throw busyError();
     return answer === 'begun' ? [{ origin, plan }] : [];
   }
