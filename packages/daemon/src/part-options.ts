@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { AdminApiOptions } from '@raftwall/admin-api';
+import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import { FILTER_VALUES_MAX } from '@raftwall/netlink';
 import {
   type ActivityOptions,
@@ -320,10 +321,12 @@ export function adminApiOptions(
   };
 }
 
-/** What moves the traffic in a drill. */
-export function moverOf({ vrrp, failover, routing, steering, replication }: DaemonConfig): Mover {
+/** What moves the traffic in a planned move. */
+export function moverOf(config: DaemonConfig, conf: KeepalivedConf | null): Mover {
+  const { vrrp, failover, routing, steering, replication } = config;
   if (steering || replication?.asymmetric) return 'free';
   if (failover) return 'hook';
   if (!vrrp) return 'free';
-  return routing ? 'routes' : 'vrrp';
+  if (routing) return 'routes';
+  return conf?.additions?.hasMasterScript ? 'scripts' : 'vrrp';
 }

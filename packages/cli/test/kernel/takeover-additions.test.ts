@@ -61,6 +61,7 @@ it('predicts the routes and the rule that the real keepalived adds', async () =>
       routes: added.filter(({ table }) => table === i + 1).map(({ prefix }) => prefix),
       hasRules: false,
       hasBackupScript: false,
+      hasMasterScript: false,
       isWhole: true,
     });
   }
@@ -69,6 +70,7 @@ it('predicts the routes and the rule that the real keepalived adds', async () =>
     routes: [],
     hasRules: true,
     hasBackupScript: false,
+    hasMasterScript: false,
     isWhole: true,
   });
 });

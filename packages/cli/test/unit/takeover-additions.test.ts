@@ -16,6 +16,7 @@ it("raftwall's own file adds nothing", () => {
     routes: [],
     hasRules: false,
     hasBackupScript: false,
+    hasMasterScript: false,
     isWhole: true,
   });
 });
@@ -31,6 +32,7 @@ it.each([
     routes: [],
     hasRules: false,
     hasBackupScript: false,
+    hasMasterScript: false,
     isWhole: false,
   });
 });
@@ -43,4 +45,13 @@ it.each([
 ])('%s with %s runs a script for the state BACKUP: %s', (block, line, hasBackupScript) => {
   const text = follow.replace(`${block} {`, `$&\n${line}`);
   expect(additionsOf(text)).toMatchObject({ hasBackupScript });
+});
+
+it.each([
+  ['G1', 'notify /etc/dial', true],
+  ['G1_eth0', 'notify_master "/sbin/ifup ppp0" root', true],
+  ['G1_eth0', 'notify_backup /etc/mail', false],
+])('%s with %s runs a script for the state MASTER: %s', (block, line, hasMasterScript) => {
+  const text = follow.replace(`${block} {`, `$&\n${line}`);
+  expect(additionsOf(text)).toMatchObject({ hasMasterScript });
 });

@@ -167,7 +167,7 @@ export class OperatorParts {
     if (kernel === undefined) return undefined;
     return new TrafficJudge({
       member: this.#member,
-      mover: () => moverOf(this.#wiring.config()),
+      mover: () => moverOf(this.#wiring.config(), this.#host?.vrrp.lastConf() ?? null),
       kernel: {
         scan: (visit) => kernel.scan(visit),
         newCounter: async () => new NftSessionCounter(await kernel.hooks()),

@@ -9,11 +9,13 @@ export interface TakeoverAdditions {
   readonly hasRules: boolean;
   /** keepalived runs a script when it enters the state BACKUP. */
   readonly hasBackupScript: boolean;
+  /** keepalived runs a script when it enters the state MASTER. */
+  readonly hasMasterScript: boolean;
   /** The destination of every route could be read. */
   readonly isWhole: boolean;
 }
 
-const backupScripts = ['notify', 'notify_backup', 'notify_fifo_script', 'vrrp_notify_fifo_script'];
+const scriptsOfAnyState = ['notify', 'notify_fifo_script', 'vrrp_notify_fifo_script'];
 
 export function additionsIn(top: readonly Statement[]): TakeoverAdditions {
   const settings = all(top, 'global_defs', 'vrrp_sync_group', 'vrrp_instance').flatMap(
@@ -25,7 +27,8 @@ export function additionsIn(top: readonly Statement[]): TakeoverAdditions {
   return {
     routes: [...new Set(routes.filter((it) => it !== null))],
     hasRules: linesOf('virtual_rules').length > 0,
-    hasBackupScript: all(settings, ...backupScripts).length > 0,
+    hasBackupScript: all(settings, 'notify_backup', ...scriptsOfAnyState).length > 0,
+    hasMasterScript: all(settings, 'notify_master', ...scriptsOfAnyState).length > 0,
     isWhole: !routes.includes(null),
   };
 }

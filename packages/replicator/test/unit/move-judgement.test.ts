@@ -114,6 +114,14 @@ describe("a move's traffic", () => {
       { moved: (ms) => (ms < 30_000 ? 'to' : 'tt'), mover: 'routes' },
     ],
     [
+      'a notify script that announces an address after 4 s',
+      { moved: (ms) => (ms < 4_000 ? 'to' : 'tt'), mover: 'scripts' },
+    ],
+    [
+      'a pause until a notify script has added an address',
+      { moved: (ms) => (ms < 4_000 ? 't-r' : 'tt'), mover: 'scripts' },
+    ],
+    [
       'a pause while a hook runs',
       { moved: (ms) => (ms < 9_000 ? 't-r' : 'tt'), mover: 'hook', hookMs: 8_000 },
     ],
@@ -192,6 +200,13 @@ describe("a move's traffic", () => {
     expect(await judge({ moved, targetAnswersMs: -Infinity })).toMatchObject({
       result: 'failed',
       message: expect.stringMatching(/on wan .* virtual MAC/),
+    });
+  });
+
+  it('fails if a notify script leaves one network behind', async () => {
+    expect(await judge({ moved: () => 'to', mover: 'scripts' })).toMatchObject({
+      result: 'failed',
+      message: expect.stringMatching(/on wan .* notify script/),
     });
   });
 

@@ -2,8 +2,13 @@ import type { Endpoint } from './port.ts';
 import { opposite, type Side, sides } from './session-history.ts';
 import { type LiveSession, pauseRounds, roundMs, type WatchedSession } from './watched-session.ts';
 
-/** What moves the traffic. With `free`, the routers may use any firewall, whichever node is active. */
-export type Mover = 'vrrp' | 'hook' | 'routes' | 'free';
+/**
+ * What moves the traffic.
+ *
+ * - `scripts`: VRRP, and a notify script of keepalived that may add addresses or routes later.
+ * - `free`: the routers may use any firewall, whichever node is active.
+ */
+export type Mover = 'vrrp' | 'scripts' | 'hook' | 'routes' | 'free';
 
 export interface InterfaceFinding {
   readonly name: string;
@@ -21,6 +26,7 @@ const faults = ['dropped', 'unanswered', 'stray', 'stalled', 'stopped'] as const
 /** How long sessions may pause after the move, and how long they may go on through the origin. */
 const patience: Readonly<Record<Mover, { pauseMs: number; strayMs: number }>> = {
   vrrp: { pauseMs: 1_500, strayMs: 2_000 },
+  scripts: { pauseMs: 5_000, strayMs: 35_000 },
   hook: { pauseMs: 5_000, strayMs: 35_000 },
   routes: { pauseMs: 5_000, strayMs: 35_000 },
   free: { pauseMs: 5_000, strayMs: Number.POSITIVE_INFINITY },

@@ -78,5 +78,7 @@ function strayAdvice({ mover, target }: DrillScene): string {
   const arp = `If it ignores gratuitous ARP or neighbor advertisements, use a virtual MAC (use_vmac in keepalived.conf).`;
   if (mover === 'routes')
     return `Check that it receives and prefers the routes of ${target}. ${arp}`;
+  if (mover === 'scripts')
+    return `If a notify script moves this network, check that it sends gratuitous ARP from ${target}. Otherwise check that the neighbor's gateway is a VIP. ${arp}`;
   return `${arp} Otherwise check that its gateway is a VIP, and that the switch port of ${target} works.`;
 }
