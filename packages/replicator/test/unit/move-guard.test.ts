@@ -114,6 +114,17 @@ describe('a planned move', () => {
     expect(actions.filter(({ kind }) => kind === 'move')).toMatchObject([{ move: 'failback' }]);
   });
 
+  it('is not made if an undrain comes while it waits for a failback', async () => {
+    const { run, cluster, beginFailback } = await guarded({});
+    await beginFailback();
+    const outcome = await run(({ fw1 }) => {
+      cluster.clock.setTimer(1_000, () => fw1.undrain());
+      return fw1.drain();
+    });
+    expect(outcome).toMatch(/taken back/);
+    expect(cluster.node('fw1').replicator.parts.departure.isDrained).toBe(false);
+  });
+
   it('does not delay the return of a failback that it waits for', async () => {
     const { run, masters, beginFailback } = await guarded({ result: 'failed' });
     await beginFailback();

@@ -183,6 +183,7 @@ export class PlannedMoves {
 
   /** @param undrains their count when the operator asked for the drain */
   async #drain(isForced: boolean, undrains: number): Promise<void> {
+    this.#requireNoUndrain(undrains);
     const { node } = this.#node.options;
     const { sources, status } = this.#dependencies;
     const groups = this.#groupNames.filter((it) => this.#activeOf(it) === node);
@@ -199,12 +200,16 @@ export class PlannedMoves {
     const begun = await this.#begin(node, { kind: 'drain', groups, targets: candidates, isForced });
     const move = async (): Promise<void> => {
       const targets = await choose(candidates);
-      if (undrains !== this.#undrains)
-        throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
+      this.#requireNoUndrain(undrains);
       await this.#node.drain(targets);
     };
     const outcomes = await this.#judged(begun, move);
     if (outcomes.some((it) => it.hasReturned)) await move();
+  }
+
+  #requireNoUndrain(undrainsBefore: number): void {
+    if (undrainsBefore !== this.#undrains)
+      throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
   }
 
   get #groupNames(): string[] {
