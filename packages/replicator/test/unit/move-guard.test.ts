@@ -125,6 +125,19 @@ describe('a planned move', () => {
     expect(cluster.node('fw1').replicator.parts.departure.isDrained).toBe(false);
   });
 
+  it.each([
+    ['the MASTER', 'fw1'],
+    ['a standby that forwards', 'fw2'],
+  ])('does not drain %s if an undrain comes during the check', async (_, id) => {
+    const { run, cluster, masters } = await guarded({});
+    const { departure } = cluster.node(id).replicator.parts;
+    vi.spyOn(departure, 'forwards', 'get').mockReturnValue(true);
+    const outcome = await run((admins) => Promise.all([admins[id].drain(), admins[id].undrain()]));
+    expect(outcome).toMatch(/taken back/);
+    expect(departure.isDrained).toBe(false);
+    expect(masters).toEqual([]);
+  });
+
   it('does not delay the return of a failback that it waits for', async () => {
     const { run, masters, beginFailback } = await guarded({ result: 'failed' });
     await beginFailback();

@@ -94,7 +94,12 @@ export class PlannedMoves {
   /** @throws {RefusalError} If every other firewall is worse or not ready, or if the traffic has returned. */
   drain(isForced: boolean): Promise<void> {
     const undrains = this.#undrains;
-    return this.#afterFailbacks(() => this.#drain(isForced, undrains));
+    const leave = async (targets?: readonly string[]): Promise<void> => {
+      if (undrains !== this.#undrains)
+        throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
+      await this.#node.drain(targets);
+    };
+    return this.#afterFailbacks(() => this.#drain(isForced, leave));
   }
 
   undrain(): void {
@@ -181,14 +186,16 @@ export class PlannedMoves {
     return outcomes.flatMap((it) => it.traffic ?? []);
   }
 
-  /** @param undrains their count when the operator asked for the drain */
-  async #drain(isForced: boolean, undrains: number): Promise<void> {
-    this.#requireNoUndrain(undrains);
+  /** @param leave drains this firewall, unless an undrain has come since the command */
+  async #drain(
+    isForced: boolean,
+    leave: (targets?: readonly string[]) => Promise<void>,
+  ): Promise<void> {
     const { node } = this.#node.options;
     const { sources, status } = this.#dependencies;
     const groups = this.#groupNames.filter((it) => this.#activeOf(it) === node);
     const carries = groups.length > 0 || this.#node.parts.departure.forwards;
-    if (sources === undefined || !carries) return await this.#node.drain();
+    if (sources === undefined || !carries) return await leave();
     const others = status().members.filter((it) => it.id !== node && it.reachable && !it.witness);
     if (isForced && !others.some(({ ready }) => ready))
       for (const { id } of others) await this.forgive(id);
@@ -196,20 +203,11 @@ export class PlannedMoves {
       isForced ? ids : await this.#successors(ids);
     const candidates = await choose(others.map(({ id }) => id));
     // The routers spread the share of a standby over firewalls that forward already.
-    if (groups.length === 0) return await this.#node.drain();
+    if (groups.length === 0) return await leave();
     const begun = await this.#begin(node, { kind: 'drain', groups, targets: candidates, isForced });
-    const move = async (): Promise<void> => {
-      const targets = await choose(candidates);
-      this.#requireNoUndrain(undrains);
-      await this.#node.drain(targets);
-    };
+    const move = async (): Promise<void> => await leave(await choose(candidates));
     const outcomes = await this.#judged(begun, move);
     if (outcomes.some((it) => it.hasReturned)) await move();
-  }
-
-  #requireNoUndrain(undrainsBefore: number): void {
-    if (undrainsBefore !== this.#undrains)
-      throw new RefusalError('transfer-failed', 'the drain was taken back before it began');
   }
 
   get #groupNames(): string[] {
