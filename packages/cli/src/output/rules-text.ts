@@ -20,8 +20,7 @@ export function rulesLines(result: RulesResult): string[] {
 function outcomeOf({ revision, changed, committed, cancelled, secondsLeft }: RulesResult): string {
   if (cancelled) return 'The change is cancelled, and the firewalls return to their earlier rules.';
   if (committed) return `The rules are confirmed as revision ${revision}.`;
-  if (!changed)
-    return `No change: these are the rules of revision ${revision}. They were loaded again.`;
+  if (!changed) return `No change: these are the rules of revision ${revision}.`;
   if (secondsLeft === 0) return 'The time is over, so each firewall returns to its earlier rules.';
   return `The rules are loaded. Without a confirmation, each firewall returns to its earlier rules in ${secondsLeft} s.`;
 }

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { defaulted } from './field.ts';
 import { flag } from './scalar-fields.ts';
 
@@ -16,7 +16,12 @@ export const rulesFields = {
 };
 
 /** It lies beside raftwall.yaml. */
-export const defaultIncludeDirectory = '/etc/raftwall/rules.d';
+const defaultIncludeDirectory = '/etc/raftwall/rules.d';
+
+export function includeDirectoryOf(configFile: string | undefined): string {
+  if (configFile === undefined) return defaultIncludeDirectory;
+  return join(dirname(resolve(configFile)), basename(defaultIncludeDirectory));
+}
 
 export function confirmedRulesFile(dataDir: string): string {
   return join(dataDir, 'rules', 'confirmed.nft');

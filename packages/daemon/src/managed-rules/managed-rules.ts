@@ -1,8 +1,8 @@
-import { basename, dirname, join, resolve } from 'node:path';
+import { dirname } from 'node:path';
 import { kernelIncarnation } from '@raftwall/netlink';
-import type { Clock, PeerCalls, RulesWatch, TrafficJudge } from '@raftwall/replicator';
+import type { Clock, PeerCalls } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
-import { defaultIncludeDirectory, nftablesConfs } from '../config/rules-options.ts';
+import { includeDirectoryOf, nftablesConfs } from '../config/rules-options.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
 import type { NewEvent } from '../timeline/stored-event.ts';
@@ -49,20 +49,19 @@ export class ManagedRules {
   /** Events wait here until the timeline has started. */
   readonly #earlyEvents: NewEvent[] = [];
   #record: (event: NewEvent) => unknown = (event) => this.#earlyEvents.push(event);
-  #watch: { readonly id: string; readonly watch: RulesWatch } | null = null;
   #changedAtMs = Number.NEGATIVE_INFINITY;
   #listTimer: NodeJS.Timeout | undefined;
 
   constructor(dependencies: ManagedRulesDependencies) {
     const { config, configFile, clock, sets } = dependencies;
-    const { dataDir, witness } = config().node;
-    const includeDirectory =
-      configFile === undefined ? defaultIncludeDirectory : includeDirectoryOf(configFile);
+    const { id, dataDir, witness } = config().node;
+    const includeDirectory = includeDirectoryOf(configFile);
     this.#dependencies = dependencies;
     this.#host = new NftHost({
       files: new RulesFiles(dataDir, witness ? '' : kernelIncarnation()),
       elements: new RunTimeElements(sets),
       includeDirectory,
+      node: id,
       bootFiles: nftablesConfs(dirname(dirname(includeDirectory))),
       onLoad: () => this.#noteLoad(),
     });
@@ -107,30 +106,21 @@ export class ManagedRules {
     }
   }
 
-  serve(calls: PeerCalls, judge: TrafficJudge | undefined, record: (it: NewEvent) => void): void {
+  serve(calls: PeerCalls, record: (it: NewEvent) => void): void {
     const keeper = this.#keeper;
     this.#record = record;
     for (const event of this.#earlyEvents.splice(0)) record(event);
     calls.serve(rulesTopics.check, ({ change, isDryRun }) => this.#check(change, isDryRun));
-    calls.serve(rulesTopics.sample, async (id) => {
-      await this.#closeWatch();
-      if (judge) this.#watch = { id, watch: await judge.watchRules(id) };
-      return true as const;
-    });
     calls.serve(rulesTopics.load, (request) => this.#load(request));
-    calls.serve(rulesTopics.judge, (id) =>
-      this.#watch?.id === id ? this.#watch.watch.conclude() : undefined,
-    );
     calls.serve(rulesTopics.cancel, async (id) => {
-      if (this.#watch?.id === id) await this.#closeWatch();
       await keeper.cancel(id);
       return { ...done, errors: this.error === null ? [] : [this.error] };
     });
     calls.serve(rulesTopics.state, () => {
       if (keeper.unconfirmed === null) return { unconfirmed: null };
       const { change, firewalls, leftMs } = keeper.unconfirmed;
-      const { ruleset, base, by } = change;
-      return { unconfirmed: { id: ruleset.id, base, by, firewalls, leftMs } };
+      const { ruleset, ...rest } = change;
+      return { unconfirmed: { ...rest, id: ruleset.id, firewalls, leftMs } };
     });
     calls.serve(rulesTopics.fetch, (id) => {
       const ruleset = keeper.unconfirmed?.change.ruleset;
@@ -162,14 +152,14 @@ export class ManagedRules {
 
   async #check(change: RulesChange, isDryRun: boolean): Promise<CheckResult> {
     if (this.#dependencies.config().node.witness)
-      return { ...done, isFirewall: false, isSame: true };
+      return { ...done, isFirewall: false, isSame: true, drift: [] };
     try {
       if (this.#refusal !== null) throw new Error(this.#refusal);
       await this.follow();
       const { warnings, isSame } = await this.#keeper.check(change, isDryRun);
-      return { errors: [], warnings, isFirewall: true, isSame };
+      return { errors: [], warnings, isFirewall: true, isSame, drift: [] };
     } catch (error) {
-      return { ...failure(error), isFirewall: true, isSame: false };
+      return { ...failure(error), isFirewall: true, isSame: false, drift: [] };
     }
   }
 
@@ -178,7 +168,6 @@ export class ManagedRules {
     this.#changedAtMs = performance.now();
     if (node.witness) return done;
     try {
-      if (forMs === null) return { errors: [], warnings: await this.#keeper.reload(id) };
       const warnings = await this.#keeper.load(id, firewalls, forMs);
       const by = this.#keeper.unconfirmed?.change.by;
       if (isJudged) this.#note('info', `loaded the rules of ${by}, which need a confirmation`);
@@ -186,12 +175,6 @@ export class ManagedRules {
     } catch (error) {
       return failure(error);
     }
-  }
-
-  async #closeWatch(): Promise<void> {
-    const watch = this.#watch?.watch;
-    this.#watch = null;
-    await watch?.close();
   }
 
   #noteLoad(): void {
@@ -206,10 +189,6 @@ export class ManagedRules {
     logger[severity === 'info' ? 'info' : 'warn'](message);
     this.#record({ kind: 'settings', topic: `rules ${severity}`, severity, message });
   }
-}
-
-function includeDirectoryOf(configFile: string): string {
-  return join(dirname(resolve(configFile)), basename(defaultIncludeDirectory));
 }
 
 function failure(error: unknown): StepResult {

@@ -3,11 +3,11 @@ import { listTables } from '@raftwall/netlink/internal';
 import { includesFile } from '../config/rules-options.ts';
 import { isOwnTable } from '../config/table-names.ts';
 import { messageOf } from '../runtime/failure-text.ts';
-import { withIncludes } from './includes.ts';
+import { scriptOf } from './local-includes.ts';
 import { type Outline, outlineOf, removalOf } from './outline.ts';
 import type { ConfirmedRules, RulesFiles, WayBack } from './rules-files.ts';
 import type { RulesHost } from './rules-keeper.ts';
-import { type Ruleset, textOf } from './ruleset.ts';
+import type { Ruleset } from './ruleset.ts';
 import type { RunTimeElements } from './run-time-elements.ts';
 import { restoreIptables, type SavedTable, saveTable } from './saved-tables.ts';
 import { lineAt } from './script.ts';
@@ -28,6 +28,7 @@ export interface NftHostDependencies {
   readonly files: RulesFiles;
   readonly elements: RunTimeElements;
   readonly includeDirectory: string;
+  readonly node: string;
   /** One of them should include the confirmed ruleset. */
   readonly bootFiles: readonly string[];
   readonly onLoad: () => void;
@@ -71,8 +72,8 @@ export class NftHost implements RulesHost<NftPlan> {
 
   async prepare(ruleset: Ruleset): Promise<NftPlan> {
     const { id, name } = ruleset;
-    const { includeDirectory } = this.#dependencies;
-    const script = await withIncludes(await textOf(ruleset), name, includeDirectory);
+    const { includeDirectory, node } = this.#dependencies;
+    const script = await scriptOf(ruleset, includeDirectory, node);
     const { text } = script;
     const placeOf = (line: number): string => script.placeOf(line);
     const fail = (error: unknown): never => {

@@ -24,6 +24,11 @@ export interface RulesChange {
   /** The id of the confirmed ruleset that it follows. */
   readonly base: string | null;
   readonly by: string;
+  /** For the history, such as `apply`. */
+  readonly action?: string;
+  readonly message?: string;
+  /** It stays in force whatever the evidence shows. */
+  readonly isForced?: boolean;
 }
 
 export interface UnconfirmedChange {
@@ -117,7 +122,7 @@ export class RulesKeeper<Plan> {
     });
   }
 
-  /** @param isDryRun otherwise `load` or `reload` may follow @throws {Error} If it cannot be loaded now. */
+  /** @param isDryRun otherwise `load` may follow @throws {Error} If it cannot be loaded now. */
   check(change: RulesChange, isDryRun: boolean): Promise<Plan> {
     return this.#turns.take(async () => {
       const { host, clock } = this.#dependencies;
@@ -138,11 +143,6 @@ export class RulesKeeper<Plan> {
       this.#settleAfter(forMs);
       return warnings;
     });
-  }
-
-  /** As `load`, for a change that equals the confirmed ruleset. It only replaces changes by hand, so there is no way back. */
-  reload(id: string): Promise<readonly string[]> {
-    return this.#turns.take(async () => this.#dependencies.host.load(this.#takeChecked(id).plan));
   }
 
   /** Never rejects. */

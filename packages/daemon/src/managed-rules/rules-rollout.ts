@@ -69,14 +69,9 @@ export class RulesRollout {
   }
 
   /**
-   * @param forMs as in a `LoadRequest`
    * @throws {RefusalError} If a firewall refuses. The others have then returned to their earlier rules.
    */
-  async load(
-    change: CheckedChange,
-    forMs: number | null,
-    isJudged: boolean,
-  ): Promise<LoadedChange> {
+  async load(change: CheckedChange, forMs: number, isJudged: boolean): Promise<LoadedChange> {
     const { id, members, firewalls } = change;
     const request = { id, firewalls, forMs, isJudged };
     const results = await this.#ask(members, rulesTopics.load, request, answerMs.nft);

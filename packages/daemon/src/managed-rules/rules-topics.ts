@@ -10,15 +10,16 @@ export interface StepResult {
 export interface CheckResult extends StepResult {
   /** A witness loads no rules. */
   readonly isFirewall: boolean;
-  /** With this firewall's includes, it equals the confirmed ruleset. */
+  /** With this firewall's includes, it equals the confirmed ruleset, and the kernel has no drift. */
   readonly isSame: boolean;
+  /** How the kernel differs from the confirmed ruleset, as `+ inet fw forward: tcp dport 22 accept`. */
+  readonly drift: readonly string[];
 }
 
 export interface LoadRequest {
   readonly id: string;
   readonly firewalls: readonly string[];
-  /** null if the change equals the confirmed ruleset on all firewalls, and so needs no confirmation. */
-  readonly forMs: number | null;
+  readonly forMs: number;
   readonly isJudged: boolean;
 }
 

@@ -128,7 +128,7 @@ export class RulesChanges implements RulesPort {
   async commit(proposal: Proposal): Promise<RulesResult> {
     const { rollout } = this.#dependencies;
     const checked = await this.#check(proposal, false);
-    if (checked.isSame) return await this.#reload(proposal, checked);
+    if (checked.isSame) return await this.#leave(proposal, checked);
     const { warnings } = await rollout.load(checked, confirmSeconds.default * 1_000, false);
     try {
       // An answer may have left before another firewall's rules cut the link.
@@ -149,7 +149,7 @@ export class RulesChanges implements RulesPort {
   async #loadUnconfirmed(proposal: Proposal, seconds: number): Promise<RulesResult> {
     const { rollout } = this.#dependencies;
     const checked = await this.#check(proposal, false);
-    if (checked.isSame) return await this.#reload(proposal, checked);
+    if (checked.isSame) return await this.#leave(proposal, checked);
     await rollout.sample(checked);
     const deadlineMs = performance.now() + seconds * 1_000;
     const { warnings } = await rollout.load(checked, seconds * 1_000, true);
@@ -164,10 +164,9 @@ export class RulesChanges implements RulesPort {
     };
   }
 
-  async #reload(proposal: Proposal, checked: CheckedChange): Promise<RulesResult> {
-    const { silent, warnings } = await this.#dependencies.rollout.load(checked, null, false);
-    const result = this.#resultOf(proposal, checked, warnings);
-    return { ...result, members: withErrors(result.members, silent) };
+  async #leave(proposal: Proposal, checked: CheckedChange): Promise<RulesResult> {
+    await this.#dependencies.rollout.cancel(checked.id, checked.members);
+    return this.#resultOf(proposal, checked);
   }
 
   async #check({ base, ruleset, by }: Proposal, isDryRun: boolean): Promise<CheckedChange> {

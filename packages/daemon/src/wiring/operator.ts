@@ -24,6 +24,7 @@ import type { Host } from '../host/host.ts';
 import { isAlive } from '../kernel/host-probe.ts';
 import { NftSessionCounter } from '../kernel/session-counter.ts';
 import { UdpProbe, udpProbeDefaults } from '../kernel/udp-probe.ts';
+import { RulesEvidence } from '../managed-rules/evidence/rules-evidence.ts';
 import type { ManagedRules } from '../managed-rules/managed-rules.ts';
 import type { AddressChanges } from '../membership/address-changes.ts';
 import { BugReport } from '../operator/bug-report.ts';
@@ -210,7 +211,8 @@ export class OperatorParts {
     stops.push(() => comparison.stop());
     const judge = this.#makeJudge();
     stops.push(async () => judge?.stop());
-    rules.serve(member.parts.calls, judge, (event) => timeline.store.add(event));
+    new RulesEvidence().serve(member.parts.calls, judge);
+    rules.serve(member.parts.calls, (event) => timeline.store.add(event));
     const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
       comparison,
       followsCrash: timeline.runs.followsCrash,
