@@ -58,7 +58,7 @@ const LOAD = [
 ];
 const FAULTS = ['failover/faults.test.ts'];
 const SOAK = ['failover/soak.test.ts'];
-const BOOT = ['walk/reboot.test.ts'];
+const BOOT = ['walk/{reboot,boot-rules}.test.ts'];
 const BUILD_PACKAGES = ['walk/build-packages.ts'];
 const BROKEN_RULES = ['packages/*/test/sim/{broken-rules,removed-guards}.test.ts'];
 

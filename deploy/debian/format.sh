@@ -7,7 +7,7 @@ build_deb() {
   local file=$out/raftwall_$version-${revision}_$architecture.deb
   place_tree "$1" "$root/usr" /usr
   link_programs "$root/usr" sbin
-  install -D -m 644 -t "$root/lib/systemd/system" deploy/systemd/*.service
+  add_units "$root"
   install -d "$root/etc/raftwall"
   mv "$root"/usr/share/zsh/{site-functions,vendor-completions}
   deb_documents "$root/usr"

@@ -109,9 +109,16 @@ link_programs() {
   ln -s "../lib/raftwall/$DAEMON" "$1/$2/raftwalld"
 }
 
+# raftwall-rules.service starts at every boot, also if raftwalld is disabled.
+add_units() {
+  install -D -m 644 -t "$1/lib/systemd/system" deploy/systemd/*.service
+  mkdir "$1/lib/systemd/system/sysinit.target.wants"
+  ln -s ../raftwall-rules.service "$1/lib/systemd/system/sysinit.target.wants"
+}
+
 # Without Debian's scripts, systemd creates the user and /etc/raftwall.
 add_systemd_files() {
-  install -D -m 644 -t "$1/lib/systemd/system" deploy/systemd/*.service
+  add_units "$1"
   install -D -m 644 deploy/systemd/sysusers.conf "$1/lib/sysusers.d/raftwall.conf"
   sed -i '$a # This directory holds keys: root writes, the daemon reads.\nd /etc/raftwall 0750 root raftwall -' \
     "$1/lib/tmpfiles.d/raftwall.conf"

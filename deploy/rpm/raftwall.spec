@@ -54,7 +54,7 @@ modprobe -q nf_conntrack_netlink 2>/dev/null || :
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
   systemctl disable --now raftwalld.service || :
-  systemctl stop raftwall-shutdown.service raftwall-boot.service || :
+  systemctl stop raftwall-shutdown.service raftwall-boot.service raftwall-rules.service || :
 fi
 
 %postun
@@ -75,8 +75,10 @@ fi
 /usr/lib/raftwall
 /usr/lib/modules-load.d/raftwall.conf
 /usr/lib/systemd/system/raftwall-boot.service
+/usr/lib/systemd/system/raftwall-rules.service
 /usr/lib/systemd/system/raftwall-shutdown.service
 /usr/lib/systemd/system/raftwalld.service
+/usr/lib/systemd/system/sysinit.target.wants/raftwall-rules.service
 /usr/lib/sysusers.d/raftwall.conf
 /usr/lib/tmpfiles.d/raftwall.conf
 /usr/share/bash-completion/completions/raftwall

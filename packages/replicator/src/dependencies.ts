@@ -41,6 +41,8 @@ export interface ReplicatorDependencies extends NodeDependencies {
   readonly steeringKernel?: SteeringKernel | null;
   /** Why this firewall lacks settings or set elements. Once it is ready, only a lasting cause counts. */
   readonly sharedStateLack?: (isReady: boolean) => string | null;
+  /** Why the kernel has lacked the cluster's rules since the boot. A MASTER yields for that, too. */
+  readonly rulesLack?: () => string | null;
   /** Why a firewall that has joined must not take traffic yet; null if it may. */
   readonly joinBar?: () => string | null;
   /** Without them, a failback waits for no guard. */

@@ -138,8 +138,16 @@ function machineSteps({ config, machine, services, changes, keepsVrrp }: Departu
             ),
         }
       : { text: `${moved}: raftwall reset --yes --config ${machine.configFile}`, run: null },
+    ...(config.rules?.managed && services ? [unblockStep(services)] : []),
     ...(config.steering
       ? [{ text: `When no router sends traffic here any more: nft '${steering}'`, run: null }]
       : []),
   ];
+}
+
+function unblockStep(services: Services): Step {
+  const run = async (): Promise<void> => {
+    if (await services.isActive('raftwall-rules')) await services.run('stop', 'raftwall-rules');
+  };
+  return { text: 'Stop raftwall-rules, which blocks forwarding after a boot without rules', run };
 }

@@ -6,11 +6,13 @@ import { successorsOf } from './traffic-points.ts';
 /** The place of the traffic is not decided. */
 const unsettledCodes = ['split-brain', 'vips-misplaced', 'failover-hook-pending'];
 /** The firewall lacks its rules, or does not forward. */
-const brokenReasons = ['no-tracking', 'no-nat', 'no-forwarding'];
+const brokenReasons = ['no-rules', 'no-tracking', 'no-nat', 'no-forwarding'];
 /** This firewall may be the only one on which some sessions work. */
 const differenceCodes = ['rules-differ', 'sets-differ', 'vips-differ', 'interfaces-differ'];
 /** A service would start with a file that it has not run with. */
 const fileCodes = ['config-changed', 'keepalived-misconfigured'];
+/** The firewall would not boot with the cluster's rules. */
+const bootCodes = ['rules-not-loaded', 'boot-rules-differ'];
 
 /** The problems that matter for a reboot of this member. */
 export function problemPoints(status: NodeStatus): Point[] {
@@ -34,6 +36,7 @@ function differenceAdvice(status: NodeStatus): Point[] {
 function weightOf(problem: HealthProblem, status: NodeStatus): Point['result'] | null {
   const { code, member, reason = '' } = problem;
   if (unsettledCodes.includes(code)) return 'stop';
+  if (member === status.node && bootCodes.includes(code)) return 'stop';
   if (member === status.node && fileCodes.includes(code)) return 'check';
   if (status.witness) return null;
   const isBroken =

@@ -1,7 +1,14 @@
 // The steps that make a firewall boot with the cluster's confirmed rules.
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { confirmedRulesFile, includesFile, nftablesConfs } from '@raftwall/daemon/config';
+import {
+  type BootFiles,
+  bootFilesOf,
+  includesCopy,
+  includesFile,
+  nftablesConfs,
+  revisionHeader,
+} from '@raftwall/daemon/config';
 import { FileWriter } from '../setup/file-changes.ts';
 import { allOrNothing } from '../setup/undo.ts';
 import type { Action, Site } from './site.ts';
@@ -13,67 +20,127 @@ export async function bootRulesActions(site: Site): Promise<readonly Action[]> {
   const { config, machine, services } = site;
   if (!config.rules?.managed || config.node.witness || !config.kernel.apply) return [];
   const confs = nftablesConfs(join(machine.root, 'etc'));
+  const files = { ...bootFilesOf(machine.configFile, machine.dataDir), confs };
   const conf = confs.find((it) => existsSync(it)) ?? confs[0]!;
-  const confirmed = confirmedRulesFile(machine.dataDir);
-  const text = existsSync(conf) ? readFileSync(conf, 'utf8') : '';
   const isEnabled = (await services?.isEnabled('nftables')) ?? true;
+  const enable = { text: 'Enable nftables', run: () => services!.run('enable', 'nftables') };
+  return [
+    ...dropInActions(site, files, conf),
+    ...copyActions(site, files, conf, isEnabled),
+    ...confActions(files, conf),
+    ...(isEnabled ? [] : [enable]),
+  ];
+}
+
+/** RHEL's unit flushes the tables of other programs at a reload. */
+function dropInActions({ machine }: Site, files: BootFiles, conf: string): Action[] {
   const dropIn = join(machine.root, 'etc/systemd/system/nftables.service.d/raftwall.conf');
-  const actions: Action[] = [];
-  if (!existsSync(dropIn))
-    actions.push({
-      text: `Write ${dropIn}, so that nftables.service waits for the data directory`,
-      run: () => write((it) => it.write(dropIn, dropInText(machine.dataDir), rootRights)),
-    });
-  // A file that nftables.service has not loaded so far must not come into force.
-  const first = isEnabled && !includesFile(text, confirmed) ? text : '';
-  if (!existsSync(confirmed))
-    actions.push({
-      text: `Create ${confirmed}, with the rules that this firewall boots with now`,
-      run: () => write((it) => createConfirmed(it, site, first)),
-    });
-  if (!includesFile(text, confirmed)) {
-    const backup = unusedName(`${conf}.before-raftwall`);
-    actions.push({
-      text: `Replace ${conf} by an include of that file; backup: ${backup}`,
-      run: () => write((it) => replaceConf(it, conf, backup, confirmed)),
-    });
+  const content = [
+    '# Written by raftwall up.',
+    '[Unit]',
+    `ConditionPathExists=!${files.notInForce}`,
+    '[Service]',
+    'ExecReload=',
+    `ExecReload=/usr/sbin/nft -f ${conf}\n`,
+  ].join('\n');
+  if (textOf(dropIn) === content) return [];
+  const run = (): Promise<void> => write((it) => it.write(dropIn, content, rootRights));
+  return [{ text: `Write ${dropIn}`, run }];
+}
+
+/** Until the first revision, the copies have the site's own file. With both copies lost, an empty one would boot an open firewall. */
+function copyActions(site: Site, files: BootFiles, conf: string, isEnabled: boolean): Action[] {
+  const text = textOf(conf);
+  if (!hasRevision(files) && !includesCopy(text, files)) {
+    const isInForce = isEnabled && !existsSync(files.notInForce);
+    return [takeOver(site, files, conf, isInForce)];
   }
-  if (!isEnabled)
-    actions.push({ text: 'Enable nftables', run: () => services!.run('enable', 'nftables') });
-  return actions;
+  // Release 0.6.0 has stored an empty file if nftables.service was disabled, although a script may have loaded nftables.conf.
+  const backup = `${conf}.before-raftwall`;
+  const wasEmptied = existsSync(files.dataCopy) && textOf(files.dataCopy) === '';
+  if (!hasRevision(files) && wasEmptied && textOf(backup) !== '')
+    return [takeOver(site, files, backup, false)];
+  if (existsSync(files.secondCopy) || !existsSync(files.dataCopy)) return [];
+  const copy = async (writer: FileWriter): Promise<void> => {
+    if (!existsSync(files.secondCopy))
+      await writeSecondCopy(writer, site, files, textOf(files.dataCopy));
+  };
+  return [{ text: `Copy ${files.dataCopy} to ${files.secondCopy}`, run: () => write(copy) }];
 }
 
-function write(work: (writer: FileWriter) => Promise<void>): Promise<void> {
-  return allOrNothing((undo) => work(new FileWriter(undo)));
+/** @param isInForce false if nftables.service has not loaded the file so far. It then does not until the first revision, but a script still can. */
+function takeOver(site: Site, files: BootFiles, source: string, isInForce: boolean): Action {
+  const { owner } = site.machine;
+  const work = async (writer: FileWriter): Promise<void> => {
+    const text = textOf(source);
+    // raftwalld may have got the cluster's ruleset since the plan was made.
+    if (hasRevision(files)) return;
+    await writer.makeDirectory(dirname(files.dataCopy), { mode: 0o700, owner });
+    await writer.makeDirectory(dirname(files.secondCopy), { mode: 0o755, owner });
+    if (!isInForce) await writer.write(files.notInForce, '', { mode: 0o644, owner });
+    await writer.write(files.dataCopy, text, { mode: 0o600, owner });
+    await writeSecondCopy(writer, site, files, text);
+  };
+  const text = `Keep the rules of ${source} in ${files.secondCopy}, until the cluster has a ruleset`;
+  return { text, run: () => write(work) };
 }
 
-function dropInText(dataDir: string): string {
-  return `# Written by raftwall up.\n[Unit]\nRequiresMountsFor=${dataDir}\n`;
+async function writeSecondCopy(
+  writer: FileWriter,
+  { machine: { owner } }: Site,
+  { secondCopy }: BootFiles,
+  text: string,
+): Promise<void> {
+  await writer.makeDirectory(dirname(secondCopy), { mode: 0o755, owner });
+  await writer.write(secondCopy, text, { mode: 0o644, owner });
 }
 
-/** raftwalld may have got the cluster's ruleset since the plan was made. */
-async function createConfirmed(writer: FileWriter, { machine }: Site, text: string): Promise<void> {
-  const { owner, dataDir } = machine;
-  const file = confirmedRulesFile(dataDir);
-  await writer.makeDirectory(dirname(file), { mode: 0o700, owner });
-  if (!existsSync(file)) await writer.write(file, text, { mode: 0o600, owner });
+function confActions({ secondCopy }: BootFiles, conf: string): Action[] {
+  if (includesFile(textOf(conf), secondCopy) && isReadableByAll(conf)) return [];
+  const backup = unusedName(`${conf}.before-raftwall`);
+  const text = `Replace ${conf} by an include of ${secondCopy}; backup: ${backup}`;
+  return [{ text, run: () => write((it) => replaceConf(it, conf, backup, secondCopy)) }];
 }
 
 async function replaceConf(
   writer: FileWriter,
   conf: string,
   backup: string,
-  confirmed: string,
+  copy: string,
 ): Promise<void> {
+  const include = `include "${copy}"`;
   const lines = [
     '#!/usr/sbin/nft -f',
     '# The last confirmed rules of the cluster. Change them with `raftwall rules apply`.',
-    `include "${confirmed}"`,
+    include,
   ];
-  const before = existsSync(conf) ? readFileSync(conf) : null;
+  const before = existsSync(conf) ? readFileSync(conf, 'utf8') : null;
+  // The operator's lines beside the include of a copy stay.
+  const anyCopy = /^[ \t]*include\s+"[^"]*\/(?:rules\/confirmed|boot\/rules)\.nft"/m;
+  const after = anyCopy.test(before ?? '')
+    ? before!.replace(anyCopy, () => include)
+    : `${lines.join('\n')}\n`;
   // raftwalld reads it, to check that the include is there. The backup keeps the old mode.
-  if (before !== null) await writer.write(backup, before, { mode: statSync(conf).mode & 0o777 });
-  await writer.write(conf, `${lines.join('\n')}\n`, { mode: 0o755 });
+  if (before !== null)
+    await writer.write(backup, readFileSync(conf), { mode: statSync(conf).mode & 0o777 });
+  await writer.write(conf, after, { mode: 0o755 });
+}
+
+function hasRevision({ dataCopy, secondCopy }: BootFiles): boolean {
+  return [secondCopy, dataCopy].some((it) => textOf(it).startsWith(revisionHeader));
+}
+
+function isReadableByAll(file: string): boolean {
+  return (statSync(file).mode & 0o004) !== 0;
+}
+
+/** Empty if the file does not exist. */
+function textOf(file: string): string {
+  return existsSync(file) ? readFileSync(file, 'utf8') : '';
+}
+
+function write(work: (writer: FileWriter) => Promise<void>): Promise<void> {
+  return allOrNothing((undo) => work(new FileWriter(undo)));
 }
 
 function unusedName(name: string): string {

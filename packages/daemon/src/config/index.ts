@@ -16,7 +16,14 @@ export {
 export { hasRaftLog, idsOfThisMachine, writtenValue } from './machine-defaults.ts';
 export * from './options.ts';
 export { changedKeys, planReload } from './reload-plan.ts';
-export { confirmedRulesFile, includesFile, nftablesConfs } from './rules-options.ts';
+export {
+  type BootFiles,
+  bootFilesOf,
+  includesCopy,
+  includesFile,
+  nftablesConfs,
+  revisionHeader,
+} from './rules-options.ts';
 export { withSettingsCopy } from './settings-copy.ts';
 export { reportedConfig } from './settings-file.ts';
 export { decodeText, readTextFile } from './text-file.ts';

@@ -23,8 +23,33 @@ export function includeDirectoryOf(configFile: string | undefined): string {
   return join(dirname(resolve(configFile)), basename(defaultIncludeDirectory));
 }
 
-export function confirmedRulesFile(dataDir: string): string {
-  return join(dataDir, 'rules', 'confirmed.nft');
+/** The files from which a firewall gets its rules at a boot. `deploy/systemd/guard` knows them too. */
+export interface BootFiles {
+  /** The ruleset in the data directory. */
+  readonly dataCopy: string;
+  /** The same beside raftwall.yaml. nftables.conf includes this one. */
+  readonly secondCopy: string;
+  /** It exists while the copies have an nftables.conf that nftables.service did not load before the setup. */
+  readonly notInForce: string;
+  /** One of them should include a copy. */
+  readonly confs: readonly string[];
+}
+
+export function bootFilesOf(configFile: string, dataDir: string): BootFiles {
+  const directory = dirname(resolve(configFile));
+  return {
+    dataCopy: join(dataDir, 'rules', 'confirmed.nft'),
+    secondCopy: join(directory, 'boot', 'rules.nft'),
+    notInForce: join(directory, 'boot', 'not-in-force'),
+    confs: nftablesConfs(dirname(directory)),
+  };
+}
+
+/** The first line of a copy that has a revision, up to its id. Any other copy has the nftables.conf that the setup has taken over. */
+export const revisionHeader = '# Written by raftwalld. Change it with `raftwall rules apply`. Id: ';
+
+export function includesCopy(conf: string, { dataCopy, secondCopy }: BootFiles): boolean {
+  return includesFile(conf, secondCopy) || includesFile(conf, dataCopy);
 }
 
 /** The files that nftables.service loads on Debian and on RHEL. @param etc `/etc`, or that of another root */

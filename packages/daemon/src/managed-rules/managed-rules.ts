@@ -1,11 +1,11 @@
-import { dirname } from 'node:path';
 import { kernelIncarnation } from '@raftwall/netlink';
 import type { Clock, PeerCalls } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
-import { includeDirectoryOf, nftablesConfs } from '../config/rules-options.ts';
+import { includeDirectoryOf } from '../config/rules-options.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
 import type { NewEvent } from '../timeline/stored-event.ts';
+import { BootRules } from './boot/boot-rules.ts';
 import { NftHost, type NftPlan } from './nft-host.ts';
 import { RulesFiles } from './rules-files.ts';
 import { type ReturnCause, type RulesChange, RulesKeeper } from './rules-keeper.ts';
@@ -43,8 +43,8 @@ const done: StepResult = { errors: [], warnings: [] };
 
 /** This member's part in the cluster's ruleset. A witness only answers that it is one. */
 export class ManagedRules {
+  readonly boot: BootRules;
   readonly #dependencies: ManagedRulesDependencies;
-  readonly #host: NftHost;
   readonly #keeper: RulesKeeper<NftPlan>;
   /** Events wait here until the timeline has started. */
   readonly #earlyEvents: NewEvent[] = [];
@@ -53,20 +53,30 @@ export class ManagedRules {
   #listTimer: NodeJS.Timeout | undefined;
 
   constructor(dependencies: ManagedRulesDependencies) {
-    const { config, configFile, clock, sets } = dependencies;
+    const { config, configFile, clock, logger, sets } = dependencies;
     const { id, dataDir, witness } = config().node;
     const includeDirectory = includeDirectoryOf(configFile);
     this.#dependencies = dependencies;
-    this.#host = new NftHost({
-      files: new RulesFiles(dataDir, witness ? '' : kernelIncarnation()),
+    const incarnation = witness ? '' : kernelIncarnation();
+    this.boot = new BootRules(
+      { node: id, dataDir, configFile, incarnation },
+      {
+        logger,
+        isManaged: () => !witness && this.#refusal === null,
+        whenSettled: (work) => this.#keeper.whenSettled(work),
+        onLoad: () => this.#noteLoad(),
+      },
+    );
+    const host = new NftHost({
+      files: new RulesFiles(dataDir, incarnation),
       elements: new RunTimeElements(sets),
       includeDirectory,
       node: id,
-      bootFiles: nftablesConfs(dirname(dirname(includeDirectory))),
+      boot: this.boot,
       onLoad: () => this.#noteLoad(),
     });
     this.#keeper = new RulesKeeper({
-      host: this.#host,
+      host,
       clock,
       onReturn: (cause) =>
         this.#note('warning', `returned to its earlier rules, because ${returnTexts[cause]}`),
@@ -98,12 +108,11 @@ export class ManagedRules {
     if (config().node.witness) return;
     try {
       await this.#keeper.start();
-      if (this.#refusal === null && (await this.#host.hasBootedWithout()))
-        await this.#host.loadConfirmed();
     } catch (error) {
       logger.error(`Could not load the confirmed rules: ${messageOf(error)}`);
       this.#keeper.confirmed = null;
     }
+    await this.boot.start();
   }
 
   serve(calls: PeerCalls, record: (it: NewEvent) => void): void {
@@ -135,6 +144,7 @@ export class ManagedRules {
 
   async stop(): Promise<void> {
     await this.#keeper.stop();
+    await this.boot.stop();
     clearTimeout(this.#listTimer);
   }
 

@@ -1,10 +1,9 @@
-import { readFile } from 'node:fs/promises';
 import { listTables } from '@raftwall/netlink/internal';
-import { includesFile } from '../config/rules-options.ts';
 import { isOwnTable } from '../config/table-names.ts';
 import { messageOf } from '../runtime/failure-text.ts';
+import type { BootRules } from './boot/boot-rules.ts';
 import { scriptOf } from './local-includes.ts';
-import { type Outline, outlineOf, removalOf } from './outline.ts';
+import { type Outline, outlineOf } from './outline.ts';
 import type { ConfirmedRules, RulesFiles, WayBack } from './rules-files.ts';
 import type { RulesHost } from './rules-keeper.ts';
 import type { Ruleset } from './ruleset.ts';
@@ -29,8 +28,7 @@ export interface NftHostDependencies {
   readonly elements: RunTimeElements;
   readonly includeDirectory: string;
   readonly node: string;
-  /** One of them should include the confirmed ruleset. */
-  readonly bootFiles: readonly string[];
+  readonly boot: BootRules;
   readonly onLoad: () => void;
 }
 
@@ -51,23 +49,14 @@ export class NftHost implements RulesHost<NftPlan> {
   }
 
   async open(): Promise<{ confirmed: string | null; wayBack: string | null }> {
-    const { files } = this.#dependencies;
-    const stored = await files.readConfirmed();
+    const { files, boot } = this.#dependencies;
+    const found = await boot.read();
+    const stored = found?.id ? { id: found.id, text: found.text } : null;
     // A file that was damaged by hand counts as none, so the log's ruleset replaces it.
     const outline = stored && (await outlineOf(stored.text).catch(() => null));
     this.#confirmed = outline && { ...stored, outline };
     this.#wayBack = await files.readWayBack();
     return { confirmed: this.#confirmed?.id ?? null, wayBack: this.#wayBack?.id ?? null };
-  }
-
-  /** Whether the machine has just booted with other rules than the confirmed ones. It is true once in a boot. */
-  async hasBootedWithout(): Promise<boolean> {
-    const { files } = this.#dependencies;
-    if (this.#confirmed === null || (await files.knowsBoot())) return false;
-    await files.noteBoot();
-    const { tables, body } = this.#confirmed.outline;
-    const hasTable = tables.some((it) => presentTables().includes(it));
-    return body.trim() !== '' && !(hasTable && (await this.#isLoadedAtBoot()));
   }
 
   async prepare(ruleset: Ruleset): Promise<NftPlan> {
@@ -89,8 +78,8 @@ export class NftHost implements RulesHost<NftPlan> {
       throw new Error(`${name} has no table. To remove all rules, write: flush ruleset`);
     const wayBack = { id, tables: outline.tables, saved: await this.#save(removed, text) };
     await this.#checkWayBack(wayBack);
-    const isSame = text === this.#confirmed?.text;
-    const warnings = await this.#warningsFor(removed);
+    const isSame = outline.body === this.#confirmed?.outline.body;
+    const warnings = this.#warningsFor(removed);
     return { id, text, outline, transaction, wayBack, isSame, warnings };
   }
 
@@ -108,9 +97,9 @@ export class NftHost implements RulesHost<NftPlan> {
   }
 
   async saveConfirmed({ id, text, outline }: NftPlan): Promise<void> {
-    const { files } = this.#dependencies;
-    await files.noteBoot();
-    await files.writeConfirmed({ id, text }, removalOf(outline.tables));
+    const { boot } = this.#dependencies;
+    await boot.noteLoaded();
+    await boot.write({ id, text: outline.body }, outline.tables);
     this.#confirmed = { id, text, outline };
   }
 
@@ -124,13 +113,6 @@ export class NftHost implements RulesHost<NftPlan> {
 
   async removeWayBack(): Promise<void> {
     await this.#dependencies.files.removeWayBack();
-  }
-
-  /** Loads the confirmed ruleset from the disk, as the boot should have. */
-  async loadConfirmed(): Promise<void> {
-    const { outline } = this.#confirmed!;
-    const transaction = { ...this.#undoing(null), removed: this.#removedBy(outline) };
-    await this.#commit(transaction, outline.tables);
   }
 
   get #confirmedOutline(): Outline {
@@ -189,25 +171,14 @@ export class NftHost implements RulesHost<NftPlan> {
     return emptied;
   }
 
-  async #warningsFor(removed: readonly string[]): Promise<string[]> {
-    const { files } = this.#dependencies;
+  #warningsFor(removed: readonly string[]): string[] {
     const warnings: string[] = [];
     const others = presentTables().filter((it) => !removed.includes(it));
     if (this.#confirmed === null && others.length > 0)
       warnings.push(
         `these tables are not in the file, so they stay in force, and raftwall does not load them at a boot: ${others.join(', ')}`,
       );
-    if (!(await this.#isLoadedAtBoot()))
-      warnings.push(
-        `nftables.conf does not include ${files.confirmedFile}, so a boot has other rules until raftwalld starts`,
-      );
     return warnings;
-  }
-
-  async #isLoadedAtBoot(): Promise<boolean> {
-    const { bootFiles, files } = this.#dependencies;
-    const texts = await Promise.all(bootFiles.map((it) => readFile(it, 'utf8').catch(() => '')));
-    return texts.some((it) => includesFile(it, files.confirmedFile));
   }
 }
 

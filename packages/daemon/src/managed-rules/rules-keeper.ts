@@ -100,6 +100,13 @@ export class RulesKeeper<Plan> {
     return { change: state.change, firewalls: state.firewalls, leftMs };
   }
 
+  /** Runs the work unless a change is in the kernel, and keeps changes away meanwhile. */
+  whenSettled(work: () => Promise<void>): Promise<void> {
+    return this.#turns.take(async () => {
+      if (this.#state.name === 'settled') await work();
+    });
+  }
+
   /** Undoes the change that the last run has left. */
   start(): Promise<void> {
     return this.#turns.take(async () => {

@@ -79,8 +79,13 @@ export class SharedState {
     const text = `${current.node.id} cannot apply revision ${this.#newest?.revision ?? 0} of the cluster settings: ${error}`;
     return [
       ...(error === null ? [] : [problem('settings-not-applied', current.node.id, text)]),
+      ...this.#dependencies.rules.boot.problems,
       ...this.sets.problems,
     ];
+  }
+
+  get rulesLack(): string | null {
+    return this.#dependencies.rules.boot.lack;
   }
 
   /** From now on this node checks settings for the others too. */

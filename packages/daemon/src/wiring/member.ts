@@ -55,6 +55,7 @@ export function makeReplicator(
     failoverManager: host.failoverManager,
     steeringKernel: host.steering,
     sharedStateLack: (isReady) => later.shared()?.lack(isReady) ?? null,
+    rulesLack: () => later.shared()?.rulesLack ?? null,
     joinBar: () => wiring.joinGate.reason,
     moveBars: wiring.moveBars,
     onSets: (...applied) => later.shared()?.sets.onApplied(...applied),

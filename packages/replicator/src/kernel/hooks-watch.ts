@@ -19,6 +19,7 @@ export interface HooksWatchDependencies {
   readonly logger: Logger;
   readonly counters: ReplicatorCounters;
   readonly appliedIndex: () => number;
+  readonly rulesLack?: () => string | null;
   /** `lack` has changed. */
   readonly wake: () => void;
 }
@@ -87,13 +88,12 @@ export class HooksWatch {
         reason: 'catching-up',
         text: 'connection tracking in the kernel has not been checked yet',
       };
-    if (this.forwardingLack !== null) return { reason: 'no-forwarding', text: this.forwardingLack };
-    return this.#lackOf(this.#examples);
+    return this.#reportedLack ?? this.#lackOf(this.#examples);
   }
 
   /** The same for a MASTER, which keeps the VIPs through a reload of its rules. */
   get lastingLack(): KernelLack | null {
-    return this.#isReloading && this.forwardingLack === null ? null : this.lack;
+    return this.#isReloading && this.#reportedLack === null ? null : this.lack;
   }
 
   /** What the kernel lacks for the flows of another table, judged by its first page. */
@@ -101,6 +101,13 @@ export class HooksWatch {
     const examples = this.#examples.map((it) => ({ ...it, slot: -1 }));
     table.forEachPage(0, pageRows, (slot) => this.#offer(table, slot, examples));
     return this.#lackOf(examples);
+  }
+
+  get #reportedLack(): KernelLack | null {
+    const text = this.#dependencies.rulesLack?.();
+    if (text) return { reason: 'no-rules', text };
+    if (this.forwardingLack === null) return null;
+    return { reason: 'no-forwarding', text: this.forwardingLack };
   }
 
   /** Only a look that begins after the deadline ends it, so a stalled daemon does not act on an old result. */

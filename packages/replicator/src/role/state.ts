@@ -195,7 +195,7 @@ export function isRestoring({ restore }: Facts): boolean {
 
 /** Why a kernel cannot forward the table's flows. `catching-up`: it has not been checked yet. */
 export interface KernelLack {
-  readonly reason: 'catching-up' | 'no-forwarding' | 'no-tracking' | 'no-nat';
+  readonly reason: 'catching-up' | 'no-rules' | 'no-forwarding' | 'no-tracking' | 'no-nat';
   readonly text: string;
 }
 

@@ -46,6 +46,7 @@ const readinessReasons: Readonly<Record<NotReadyReason, Partial<ProblemKind>>> =
       'Give that firewall the rules, VIPs and settings of the active one. It then becomes ready by itself.',
   },
   trial: { remedy: 'Run `raftwall trial accept` on that firewall.' },
+  'no-rules': { remedy: 'Repair what the problem rules-not-loaded names.' },
   'no-tracking': loadRules,
   'no-nat': loadRules,
   'no-forwarding': {

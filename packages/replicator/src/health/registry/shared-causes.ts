@@ -22,6 +22,7 @@ export const readinessCauses: readonly Cause[] = [
     scope: 'same-member',
     effectReasons: ['shared-state'],
   },
+  { codes: ['rules-not-loaded'], scope: 'same-member', effectReasons: ['no-rules'] },
   { codes: ['path-failed'], scope: 'same-member', effectReasons: ['path'] },
   { codes: ['kernel-nearly-full'], scope: 'same-member', effectReasons: ['no-capacity'] },
   { codes: ['settings-differ'], scope: 'any', effectReasons: ['trial'], causeReasons: ['trial'] },

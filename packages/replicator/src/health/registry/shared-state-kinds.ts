@@ -15,6 +15,24 @@ export const sharedStateKinds = {
     remedy:
       'Give that member the interface, program, file or key that the message names, or run `raftwall config rollback`.',
   },
+  'rules-not-loaded': {
+    ...risk,
+    title: 'A firewall has booted without its rules',
+    cause:
+      "Its nft refuses the cluster's confirmed rules, or it has no whole copy of them. It forwards nothing until they are loaded, and any firewall with rules is preferred. The load is tried again when an interface appears, when raftwalld restarts, and every 30 seconds. That needs no quorum.",
+    remedy:
+      'Create the interface that the message names, or apply a corrected ruleset. In an emergency, load other rules there with nft, and end the block with `systemctl stop raftwall-rules`.',
+  },
+  'boot-rules-differ': {
+    severity: 'warning',
+    isShared: true,
+    title: 'nftables.conf does not load the confirmed rules',
+    cause:
+      "An operator, a package or a configuration tool has replaced the file. A boot or `systemctl reload nftables` would load its rules, which may remove the cluster's or stay beside them.",
+    remedy:
+      'Run `raftwall up` on that firewall, or make the include that the message names the only line of the file. Stop the tool that writes it.',
+    risksSessions: false,
+  },
   'set-missing': {
     ...setRisk,
     title: 'A replicated set does not exist',
