@@ -2,6 +2,7 @@ import type { AdminClient, NodeStatus } from '@raftwall/admin-api/client';
 import type { Host } from '@raftwall/daemon/host-checks';
 import { absencePoints, problemPoints } from './cluster-points.ts';
 import { point, type RebootReport, reportOf } from './report.ts';
+import { rulesPoints } from './rules-points.ts';
 import { servicePoints } from './service-points.ts';
 import { trafficPoints } from './traffic-points.ts';
 
@@ -25,6 +26,7 @@ export async function checkReboot(dependencies: Dependencies): Promise<RebootRep
       ...problemPoints(status),
       ...absencePoints(status),
       ...(await servicePoints(status, dependencies.host)),
+      ...(await rulesPoints(dependencies.host)),
     ]);
   } catch (error) {
     const text = `The check for a reboot has failed: ${(error as Error).message}`;

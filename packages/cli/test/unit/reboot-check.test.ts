@@ -71,6 +71,9 @@ it.each<[string, Partial<NodeStatus>, boolean | null, RegExp]>([
 it.each([
   ['path-failed', 'fw2', false],
   ['path-failed', 'fw1', true],
+  ['boot-rules-differ', 'fw1', false],
+  ['boot-rules-differ', 'fw2', true],
+  ['rules-not-loaded', 'fw1', false],
   ['keepalived-hung', 'fw2', false],
   ['failover-hook-pending', 'fw2', false],
   ['config-changed', 'fw1', null],
@@ -103,6 +106,26 @@ it('a disabled service forbids the reboot', async () => {
   expect(await verdict([drainedStatus()], hostWith('disabled'))).toEqual({
     safe: false,
     text: expect.stringContaining('Run `systemctl enable nftables`.'),
+  });
+});
+
+it.each([
+  ['rules that nft refuses', null, 'loaded', 'nft --check -f /etc/nftables.conf'],
+  ['a masked block', '', 'masked', 'systemctl unmask raftwall-rules'],
+])('R16 the reboot of a managed firewall is forbidden by %s', async (_, nft, state, remedy) => {
+  const plain = hostWith('enabled');
+  const host: Host = {
+    ...plain,
+    read: async (file) =>
+      file === '/etc/nftables.conf' ? 'include "/etc/raftwall/boot/rules.nft"' : null,
+    output: async (program, args) => {
+      if (program === 'nft') return nft;
+      return args.includes('raftwall-rules.service') ? state : plain.output(program, args);
+    },
+  };
+  expect(await verdict([drainedStatus()], host)).toEqual({
+    safe: false,
+    text: expect.stringContaining(remedy),
   });
 });
 

@@ -154,7 +154,7 @@ it('R2 R4 nothing is forwarded until the rules load, and a firewall with rules i
     site,
     `sed 's/^  virtual_router_id .*/&\\n  use_vmac\\n  vmac_xmit_base/' \\
       /usr/share/doc/raftwall/examples/keepalived/template.conf >/etc/keepalived/keepalived.conf
-    ip link add late0 type bridge`,
+    if [ "$(uname -n)" = fw2 ]; then sed -i 's/priority 150/priority 140/' /etc/keepalived/keepalived.conf; fi`,
   );
   await setUp(site);
   const sender = await sendThroughFw1(site);
