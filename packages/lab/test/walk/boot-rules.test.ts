@@ -49,8 +49,13 @@ async function barePair(network) {
       network === 'ifupdown'
         ? `sed -i '/^iface ${device}/a up ip address add ${address}/64 dev ${device} nodad' /etc/network/interfaces`
         : `echo Address=${address}/64 >>/etc/systemd/network/10-${device}.network`;
+    await site
+      .on(name)
+      .namespace.ip([
+        `address add ${right6}/64 dev eth0 nodad`,
+        `address add ${left6}/64 dev eth1 nodad`,
+      ]);
     await site.on(name).run(`${add('eth0', right6)}\n${add('eth1', left6)}
-      ip address add ${right6}/64 dev eth0 nodad; ip address add ${left6}/64 dev eth1 nodad
       echo net.ipv6.conf.all.forwarding=1 >>/etc/sysctl.d/50-forward.conf
       sysctl -p /etc/sysctl.d/50-forward.conf
       sed -i 's/^table ip site/table inet site/; s/snat to/snat ip to/' ${CONF}
