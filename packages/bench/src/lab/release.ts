@@ -1,2 +1,2 @@
 /** The side `release`. */
-export const release = { version: '0.5.0', commit: '5c33146' } as const;
+export const release = { version: '0.6.0', commit: '1e48cdb' } as const;

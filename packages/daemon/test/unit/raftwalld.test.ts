@@ -242,7 +242,7 @@ api: { ${listen}tokensFile: ${tokens} }
 
   it('exits 64 for wrong arguments and 0 for --help and --version', async () => {
     expect((await raftwalld('--bogus')).code).toBe(64);
-    expect(await raftwalld('--version')).toMatchObject({ code: 0, stdout: '0.6.0\n' });
+    expect(await raftwalld('--version')).toMatchObject({ code: 0, stdout: '0.7.0\n' });
     expect((await raftwalld('--help')).code).toBe(0);
   });
 });

@@ -10,7 +10,7 @@ import {
   type Traffic,
   waitFor,
 } from '../../src/index.ts';
-import { releases } from '../release/releases.ts';
+import { previousRelease } from '../release/releases.ts';
 import { seedCluster } from '../support/flows.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
@@ -127,8 +127,8 @@ it("a flush of a large table is confirmed, and spares the members' links", () =>
     }
   }));
 
-it('a standby of release 0.5.0 confirms a delete', async ({ skip }) => {
-  const { commit } = releases.find(({ version }) => version === '0.5.0')!;
+it('a standby of the previous release confirms a delete', async ({ skip }) => {
+  const { commit } = previousRelease;
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
   await withCluster(
     { firewalls: 2 },

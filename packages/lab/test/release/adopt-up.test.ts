@@ -6,9 +6,9 @@ import { CONFIG, Operator } from '../remedies/operator.ts';
 import { expectGreen, expectNoChange, pidOf, SECRET, up, writeFiles } from '../setup/as-code.ts';
 import { vipChanges } from '../setup/machine.ts';
 import { withMachines } from '../support/with-cluster.ts';
-import { releases } from './releases.ts';
+import { previousRelease } from './releases.ts';
 
-const { commit } = releases.at(-1)!;
+const { commit } = previousRelease;
 
 /** The first firewall's file, without the keys that differ between the members. */
 function sharedOf(text: string, network: string): string {

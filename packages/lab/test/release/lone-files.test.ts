@@ -5,11 +5,11 @@ import { boot, expectHealthy, randomNat } from '../restore/blackout.ts';
 import { clientOf } from '../support/admin-client.ts';
 import { SEEDED_SOURCE, seedCluster, seededCount } from '../support/flows.ts';
 import { withCluster } from '../support/with-cluster.ts';
-import { releases } from './releases.ts';
+import { releasesFrom } from './releases.ts';
 
 // Saved flows and events are used only while they are recent. So the release writes them in each run.
 
-const withSavedFlows = releases.slice(releases.findIndex(({ version }) => version === '0.5.0'));
+const withSavedFlows = releasesFrom('0.5.0');
 const site = {
   firewalls: 2,
   rules: { extra: [randomNat] },

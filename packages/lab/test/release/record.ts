@@ -1,9 +1,9 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'vitest';
 import { documentedNames } from '../../../../test/repository/documented-names.ts';
-import { buildOlderTree } from '../../src/index.ts';
+import { olderTree } from '../../src/index.ts';
 import { fixturesOf, type Release, releases } from './releases.ts';
 import { recordStoredData } from './stored/record-data.ts';
 
@@ -11,21 +11,15 @@ import { recordStoredData } from './stored/record-data.ts';
 
 it.for(releases)('records release $version', async (release, { skip, onTestFinished }) => {
   skip(existsSync(fixturesOf(release)), 'it is recorded already');
-  const work = mkdtempSync(join(tmpdir(), 'raftwall-release-'));
-  onTestFinished(() => rmSync(work, { recursive: true }));
-  const [tree, fixtures] = [join(work, 'tree'), join(work, 'fixtures')];
-  for (const directory of [tree, fixtures]) mkdirSync(directory);
-  await buildOlderTree(release.commit, tree);
-  await recordStoredData(tree, fixtures);
+  const fixtures = mkdtempSync(join(tmpdir(), 'raftwall-release-'));
+  onTestFinished(() => rmSync(fixtures, { recursive: true }));
+  await recordStoredData(await olderTree(release.commit), fixtures);
   cpSync(fixtures, fixturesOf(release), { recursive: true });
 });
 
-it("records the names in the newest release's docs", async ({ onTestFinished }) => {
+it("records the names in the newest release's docs", async () => {
   const newest = releases.at(-1)!;
-  const tree = mkdtempSync(join(tmpdir(), 'raftwall-release-'));
-  onTestFinished(() => rmSync(tree, { recursive: true }));
-  await buildOlderTree(newest.commit, tree);
-  const names = documentedNames(tree);
+  const names = documentedNames(await olderTree(newest.commit));
   const fileOf = (release: Release): string => join(fixturesOf(release), 'documented-names.txt');
   for (const release of releases) rmSync(fileOf(release), { force: true });
   writeFileSync(fileOf(newest), names);

@@ -18,13 +18,12 @@ import {
 } from '../setup/loopback-nodes.ts';
 import { releases } from './releases.ts';
 
-const { commit } = releases.find(({ version }) => version === '0.4.0')!;
-/** A new cluster has this release's feature level, so 0.5.0 would be refused too. */
-const way = 'the cluster cannot be downgraded any more, so upgrade that member';
+const { commit } = releases.find(({ version }) => version === '0.5.0')!;
+const way = 'upgrade to 0.6.0 first, or stop all members and upgrade them together';
 /** A learner that has the log would be a voter by then. */
 const promotionMs = 4_000;
 
-it('a firewall that joins with release 0.4.0 is refused, and gets no vote until it is upgraded', async ({
+it('a firewall that joins with release 0.5.0 is refused, and gets no vote until it is upgraded', async ({
   skip,
 }) => {
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
@@ -43,7 +42,7 @@ it('a firewall that joins with release 0.4.0 is refused, and gets no vote until 
   });
 
   await expect.poll(() => on(1, 'status').stdout.replace(/\s+/g, ' '), wait).toContain(way);
-  await expect.poll(() => log, wait).toContain(way);
+  await expect.poll(() => log, wait).toContain('feature levels');
   await delay(promotionMs);
   expect(await client(1).status()).toMatchObject({
     quorum: true,

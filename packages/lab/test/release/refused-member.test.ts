@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
+import {
+  ownFeatureLevel,
+  previousFeatureLevel,
+} from '../../../replicator/src/log/feature-level.ts';
 import type { NodeStatus } from '../../../replicator/src/views/status.ts';
 import { daemonLogs } from '../../src/daemon-logs.ts';
 import { type Cluster, type Firewall, hasCommit, olderTree } from '../../src/index.ts';
@@ -9,10 +12,12 @@ import { tablesAgree } from '../support/tables.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { releases } from './releases.ts';
 
-const [tooOld, previous] = ['0.4.0', '0.5.0'].map(
+const [tooOld, previous] = ['0.5.0', '0.6.0'].map(
   (wanted) => releases.find(({ version }) => version === wanted)!.commit,
 ) as [string, string];
-const upgradeSteps = 'upgrade to 0.5.0 first, or stop all members and upgrade them together';
+const upgradeSteps = 'upgrade to 0.6.0 first, or stop all members and upgrade them together';
+/** The older release cannot know the steps. It reports the handshake's reason. */
+const handshakeReason = 'feature levels';
 const slowly = { interval: 250 };
 
 async function statusOf({ raftwall }: Firewall): Promise<NodeStatus> {
@@ -64,7 +69,7 @@ async function expectWhole(cluster: Cluster, sessions: Sessions): Promise<void> 
   await sessions.expectAllSurvive([await cluster.waitActive()]);
 }
 
-it('a member that is upgraded beside a MASTER of release 0.4.0 takes nothing, and the way over 0.5.0 works', async ({
+it('a member that is upgraded beside a MASTER of release 0.5.0 takes nothing, and the way over 0.6.0 works', async ({
   skip,
 }) => {
   skip(!(await hasCommit(tooOld)), `this checkout lacks commit ${tooOld}`);
@@ -73,7 +78,7 @@ it('a member that is upgraded beside a MASTER of release 0.4.0 takes nothing, an
     const sessions = await Sessions.open(cluster);
     await restartWith(fw2, null);
     await expectRefusal(cluster, fw2, fw1);
-    await expectRefusal(cluster, fw1, fw2);
+    await expectRefusal(cluster, fw1, fw2, handshakeReason);
     await expect(fw2.raftwall.command(['status', '--wait-ready', '10'])).rejects.toThrow(
       upgradeSteps,
     );
@@ -91,12 +96,14 @@ it('a member that is upgraded beside a MASTER of release 0.4.0 takes nothing, an
     }
     await expect.poll(async () => (await statusOf(fw1)).featureLevel).toBe(ownFeatureLevel);
 
-    // From here on, 0.5.0 would apply the log differently.
     const master = cluster.holder!;
     const standby = master === fw1 ? fw2 : fw1;
     await restartWith(standby, previous);
-    await expectRefusal(cluster, master, standby, 'cannot be downgraded any more');
-    await expectRefusal(cluster, standby, master, 'cannot be downgraded any more');
+    // Above its own level, 0.6.0 would apply the log differently.
+    if (ownFeatureLevel > previousFeatureLevel) {
+      await expectRefusal(cluster, master, standby, 'cannot be downgraded any more');
+      await expectRefusal(cluster, standby, master, 'cannot be downgraded any more');
+    } else await expectWhole(cluster, sessions);
     await restartWith(standby, null);
     await expectWhole(cluster, sessions);
     expect(cluster.holder).toBe(master);
@@ -105,7 +112,7 @@ it('a member that is upgraded beside a MASTER of release 0.4.0 takes nothing, an
   await withCluster({ firewalls: 2 }, scenario, installTooOld);
 });
 
-it('after an upgrade of all members together, one that returns with release 0.4.0 is refused until it is upgraded', async ({
+it('after an upgrade of all members together, one that returns with release 0.5.0 is refused until it is upgraded', async ({
   skip,
 }) => {
   skip(!(await hasCommit(tooOld)), `this checkout lacks commit ${tooOld}`);
@@ -118,7 +125,7 @@ it('after an upgrade of all members together, one that returns with release 0.4.
 
     await startWith(fw3, tooOld);
     await expectRefusal(cluster, fw1, fw3);
-    await expectRefusal(cluster, fw3, fw1);
+    await expectRefusal(cluster, fw3, fw1, handshakeReason);
     expect(await statusOf(fw3)).toMatchObject({ ready: false, quorum: false });
     for (const firewall of [fw1, fw2])
       expect(await statusOf(firewall)).toMatchObject({ ready: true, featureLevel: 4 });

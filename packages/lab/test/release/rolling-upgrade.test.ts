@@ -3,15 +3,14 @@ import { VERSION } from '../../../daemon/src/version.ts';
 import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
 import type { NodeStatus } from '../../../replicator/src/views/status.ts';
 import { type Cluster, type Firewall, hasCommit, olderTree, waitFor } from '../../src/index.ts';
-import { apply } from '../rules/managed-site.ts';
 import { Sessions } from '../support/sessions.ts';
 import { tablesAgree } from '../support/tables.ts';
 import { withCluster } from '../support/with-cluster.ts';
-import { releases } from './releases.ts';
+import { previousRelease } from './releases.ts';
 
 const OPENINGS_PER_SECOND = 50;
 
-const { commit, version } = releases.at(-1)!;
+const { commit, version } = previousRelease;
 
 async function versions({ raftwall }: Firewall): Promise<Record<string, unknown>> {
   const { members } = JSON.parse(await raftwall.read('/v1/status')) as NodeStatus;
@@ -82,7 +81,6 @@ it('from the previous release, members are upgraded one after the other, the act
         await expect.poll(() => versions(firewall)).toEqual(running);
         // Whoever is asked: what only the new ones know is not used while one is older.
         expect((await firewall.raftwall.status()).featureLevel).toBe(olderLevel);
-        await expect(apply(firewall, 'table inet fw', '--yes')).rejects.toThrow('release 0.6.0');
         await firewall.raftwall.command(['verify']);
         for (const it of [firewall, last]) await expectWholeTimeline(it, firewall);
         await sessions.mark();

@@ -1,12 +1,16 @@
-import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type Cluster, waitFor } from '../../src/index.ts';
 import { withMachines } from '../support/with-cluster.ts';
-import { fixturesOf, releases } from './releases.ts';
-import { declareSets } from './stored/shared-state.ts';
-import { readStoredState, type StoredState, waitApplied } from './stored/stored-state.ts';
+import { fixturesOf, releases, releasesFrom } from './releases.ts';
+import {
+  readStoredState,
+  readTakeovers,
+  type StoredState,
+  waitApplied,
+} from './stored/stored-state.ts';
+import { unpackData } from './stored/unpack-data.ts';
 
 // keepalived does not run: an active node would empty the table, because these kernels have never had its flows.
 
@@ -43,10 +47,7 @@ describe.each(checked)('data written by release $version', (release) => {
     scenario: (cluster: Cluster, expected: StoredState) => Promise<void>,
   ) =>
     withMachines({}, async (cluster) => {
-      const path = join(fixturesOf(release), name);
-      execFileSync('tar', ['-xzf', `${path}.tar.gz`, '-C', cluster.directory]);
-      for (const { namespace } of cluster.firewalls) await declareSets(namespace);
-      await scenario(cluster, JSON.parse(readFileSync(`${path}.json`, 'utf8')));
+      await scenario(cluster, await unpackData(release, name, cluster));
     });
 
   it.each([
@@ -104,3 +105,16 @@ describe.each(checked)('data written by release $version', (release) => {
     });
   });
 });
+
+it.for(releasesFrom('0.6.0'))(
+  'the takeovers that release $version has recorded are read whole',
+  (release) =>
+    withMachines({}, async (cluster) => {
+      await unpackData(release, 'stopped', cluster);
+      const recorded = JSON.parse(
+        readFileSync(join(fixturesOf(release), 'takeovers.json'), 'utf8'),
+      );
+      expect(recorded).toContainEqual(expect.objectContaining({ ledIn: expect.any(String) }));
+      expect(await readTakeovers(ROOT, cluster)).toEqual(recorded);
+    }),
+);

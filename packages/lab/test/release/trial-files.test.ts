@@ -9,9 +9,9 @@ import {
   trial,
 } from '../setup/conntrackd-pair.ts';
 import { withMachines } from '../support/with-cluster.ts';
-import { releases } from './releases.ts';
+import { previousRelease, releasesFrom } from './releases.ts';
 
-const withTrial = releases.slice(releases.findIndex(({ version }) => version === '0.4.0'));
+const withTrial = releasesFrom('0.4.0');
 
 it.for(withTrial)(
   'a trial that release $version has half accepted can be finished and then aborted',
@@ -30,7 +30,7 @@ it.for(withTrial)(
       await trial(backup, 'accept');
 
       // Only the previous release can be upgraded one member at a time.
-      const isRolling = commit === releases.at(-1)!.commit;
+      const isRolling = commit === previousRelease.commit;
       for (const together of isRolling ? [[backup], [master]] : [both]) {
         for (const it of together) await it.systemctl('stop', 'raftwalld');
         for (const it of together) {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { hasCommit, olderTree, plan, waitOwners } from '../../src/index.ts';
 import { addressIn, addZones, zones } from '../parity/zones.ts';
-import { releases } from '../release/releases.ts';
+import { previousRelease } from '../release/releases.ts';
 import { addresses, serveOn, trafficOf } from '../support/many-hosts.ts';
 import { withMachines } from '../support/with-cluster.ts';
 
@@ -82,10 +82,10 @@ it("status names an unlisted interface, and DNAT of one firewall's address, with
     );
   }));
 
-it('connections between inside networks open at each step of an upgrade from 0.5.0', async ({
+it('connections between inside networks open at each step of an upgrade from the previous release', async ({
   skip,
 }) => {
-  const { commit } = releases.find((it) => it.version === '0.5.0');
+  const { commit } = previousRelease;
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
   const installOlder = async ({ firewalls }) => {
     const older = await olderTree(commit);

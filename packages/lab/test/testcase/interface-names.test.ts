@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeStatus } from '@raftwall/replicator';
 import { expect, it } from 'vitest';
 import { type Cluster, type Firewall, hasCommit, olderTree } from '../../src/index.ts';
-import { releases } from '../release/releases.ts';
+import { previousRelease } from '../release/releases.ts';
 import { withCluster } from '../support/with-cluster.ts';
 
 const soon = { timeout: 15_000, interval: 200 };
@@ -82,8 +82,8 @@ async function addZones({ firewalls }: Cluster): Promise<void> {
 it.concurrent('M7: a firewall with other interface names has equal rules', () =>
   withCluster({ firewalls: 2 }, scenario, addZones));
 
-it.concurrent('M7: it has equal rules beside release 0.5.0 too', async ({ skip }) => {
-  const { commit } = releases.find(({ version }) => version === '0.5.0')!;
+it.concurrent('M7: it has equal rules beside the previous release too', async ({ skip }) => {
+  const { commit } = previousRelease;
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
   await withCluster({ firewalls: 2 }, scenario, async (cluster) => {
     cluster.firewall('fw1').raftwall.install(await olderTree(commit));

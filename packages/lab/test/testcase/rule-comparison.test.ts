@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeStatus } from '@raftwall/replicator';
 import { describe, expect, it } from 'vitest';
 import { type Cluster, type Firewall, hasCommit, olderTree } from '../../src/index.ts';
-import { releases } from '../release/releases.ts';
+import { previousRelease } from '../release/releases.ts';
 import { sharedCluster, withCluster } from '../support/with-cluster.ts';
 
 const soon = { timeout: 15_000, interval: 200 };
@@ -47,8 +47,10 @@ async function expectNoDifference({ firewalls }: Cluster): Promise<void> {
   }
 }
 
-it('native rules are compared beside release 0.5.0, and after the upgrade', async ({ skip }) => {
-  const { commit } = releases.find(({ version }) => version === '0.5.0')!;
+it('native rules are compared beside the previous release, and after the upgrade', async ({
+  skip,
+}) => {
+  const { commit } = previousRelease;
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
   const prepare = async (cluster: Cluster) => {
     cluster.firewall('fw2').raftwall.install(await olderTree(commit));

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { releases } from '../release/releases.ts';
+import { previousRelease } from '../release/releases.ts';
 import { instance, TAKEOVER_MS } from '../setup/conntrackd-pair.ts';
 import { conntrackdPair, KEEPALIVED } from './conntrackd-site.ts';
 import { REPOSITORY } from './debian-roots.ts';
@@ -62,7 +62,7 @@ function previousPackage() {
   if (given) return packageIn(given);
   const build = `git clone --quiet --no-checkout "$0" source && cd source && git checkout --quiet "$1"
     npm ci && bash deploy/packages/build.sh --fast --output .. deb`;
-  return shell(build, REPOSITORY, releases.find(({ version }) => version === '0.5.0').commit);
+  return shell(build, REPOSITORY, previousRelease.commit);
 }
 
 function nextRevision(file) {
@@ -170,7 +170,7 @@ it('O2, O3: it runs with a dead firewall, replaces it, adds a third and renumber
   await sessions.assertSurvival();
 }, 900_000);
 
-it('O2: it upgrades a pair that 0.5.0 has set up, the standby first and with a drain', async () => {
+it('O2: it upgrades a pair that the previous release has set up, the standby first and with a drain', async () => {
   const old = previousPackage();
   const site = await blankSite(roots(), 2);
   for (const [name, { root }] of site.machines) {
@@ -202,7 +202,9 @@ it('O2: it upgrades a pair that 0.5.0 has set up, the standby first and with a d
     await traffic.expectAlive();
   };
   await expectUpgrade();
-  expect((await site.on('fw1').status()).members.map((it) => it.version)).not.toContain('0.5.0');
+  expect((await site.on('fw1').status()).members.map((it) => it.version)).not.toContain(
+    previousRelease.version,
+  );
   expect(await onAll(site, `cat ${KEEPALIVED}`)).toEqual(edited);
   playbook.vars.raftwall_package = nextRevision(playbook.vars.raftwall_package);
   await expectUpgrade();

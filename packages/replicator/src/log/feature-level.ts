@@ -4,9 +4,12 @@
  * reports whether its kernel is in the log, and standbys report the flows that they forward. 3: token records, generations, the steering map, settings, sets and compressed batches.
  * 4: the rows of sets have their source, steering has a home bucket, and a batch lists closed connections without giving them rows.
  * 5: the rows of sets tell a known declaration from a guessed one, and a revision of the settings may have a ruleset.
- * A program reads every level up to its own (ADR 5). Every member that runs reads level 4, so only level 5 waits for the agreement.
+ * A program reads every level up to its own (ADR 5). Every member that runs reads level 4, so only a higher level waits for the agreement.
  */
 export const ownFeatureLevel = 5;
 
-/** That of the previous release. Older members are refused. */
+/** That of the previous release. Its members are refused once the log has a higher one. */
+export const previousFeatureLevel = 5;
+
+/** Writers use everything up to this level without a test, so a cluster gets it without the agreement. */
 export const commonFeatureLevel = 4;

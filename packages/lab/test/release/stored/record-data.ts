@@ -9,8 +9,8 @@ import {
   attributeCases,
   expectationOf,
   protocolCases,
-  rules,
 } from '../../../../daemon/test/support/sample-flows.ts';
+import { hasSipHelper } from '../../../../netlink/test/support/sip-helper.ts';
 import {
   type Cluster,
   changeMembers,
@@ -18,10 +18,12 @@ import {
   seedFlows,
   waitFor,
 } from '../../../src/index.ts';
+import { apply, managed } from '../../rules/managed-site.ts';
 import { SEEDED_SOURCE } from '../../support/flows.ts';
 import { withCluster } from '../../support/with-cluster.ts';
+import { rulesets, writeLocalFile } from './rulesets.ts';
 import { declareSets, makeSharedState } from './shared-state.ts';
-import { readStoredState, waitApplied } from './stored-state.ts';
+import { readStoredState, readTakeovers, waitApplied } from './stored-state.ts';
 
 const DAY_SECONDS = 86_400;
 /** Enough to fill several segments of the log. */
@@ -29,7 +31,10 @@ const PASSING_FLOWS = 4000;
 /** In a segment's header. */
 const REUSED_OFFSET = 311;
 
-const samples = [...protocolCases(), ...attributeCases()].map(({ flow }) => flow);
+const samples = [...protocolCases(), ...attributeCases()]
+  .map(({ flow }) => flow)
+  .filter(({ helper }) => helper !== 'sip' || hasSipHelper());
+const expectationCount = samples.filter((it) => it.attributes & FlowAttribute.helper).length;
 const capture = { filter: { protocols: [...new Set(samples.map(({ protocol }) => protocol))] } };
 
 /**
@@ -61,6 +66,8 @@ export async function recordStoredData(tree: string, fixtures: string): Promise<
         await stopAll(cluster);
         expect(readdirSync(join(firewalls[0]!.dataDirectory, 'log')).length).toBeLessThan(5);
         archive(...members, 'backup');
+        const takeovers = await readTakeovers(tree, cluster);
+        writeFileSync(join(fixtures, 'takeovers.json'), JSON.stringify(takeovers));
       } else {
         await Promise.all(firewalls.map((firewall) => firewall.killDaemon()));
         archive(...members);
@@ -74,7 +81,10 @@ export async function recordStoredData(tree: string, fixtures: string): Promise<
         firewalls.map((it) => readStoredState(tree, it.dataDirectory)),
       );
       for (const [at, state] of states.entries()) {
-        expect([state.flows.length, state.expectations.length]).toEqual([samples.length, 3]);
+        expect([state.flows.length, state.expectations.length]).toEqual([
+          samples.length,
+          expectationCount,
+        ]);
         // A member that got a snapshot at feature level 0 lacks the activations before it.
         if (at > 0 && isDeepStrictEqual(state, states[0])) continue;
         const file = at === 0 ? `${name}.json` : `${name}.${firewalls[at]!.id}.json`;
@@ -82,26 +92,26 @@ export async function recordStoredData(tree: string, fixtures: string): Promise<
       }
     };
     await withCluster(
-      { capture, node: { raftLog }, checksLiveness: false, tls: true, hasCaKey: true },
+      { ...managed, capture, node: { raftLog }, checksLiveness: false, tls: true, hasCaKey: true },
       scenario,
       async ({ firewalls }) => {
-        for (const { raftwall, namespace } of firewalls) {
-          raftwall.install(tree);
-          await declareSets(namespace);
-          await namespace.exec('nft', ['-f', '-'], {
-            input: rules.replaceAll(' nat {', ' sample_nat {'),
-          });
+        for (const firewall of firewalls) {
+          firewall.raftwall.install(tree);
+          await declareSets(firewall.namespace);
+          writeLocalFile(firewall);
         }
       },
     );
   }
 }
 
-/** Puts changes of members, of the active node and of flows into the log. @returns the active firewall */
+/** Puts changes of rules, of members, of the active node and of flows into the log. @returns the active firewall */
 async function makeHistory(cluster: Cluster): Promise<Firewall> {
   const first = await cluster.waitActive();
   const second = cluster.firewalls.find((firewall) => firewall !== first)!;
+  await apply(first, rulesets.flushing.text, '--yes');
   await makeSharedState(cluster);
+  await apply(second, rulesets.including.text, '--yes');
   await changeMembers(cluster, 'add', 'fw9', '10.77.0.9:7650');
   await changeMembers(cluster, 'remove', 'fw9');
   await first.raftwall.command(['flows', 'limit', '123456']);

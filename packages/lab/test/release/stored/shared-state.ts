@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { type Cluster, type Namespace, waitOwners } from '../../../src/index.ts';
 
+export const siteTable =
+  'table inet site { set paid { type ipv6_addr; flags interval; }; map ports { type ipv4_addr . inet_service : verdict; }; }';
+
 /** The empty sets that the recorded settings name. */
 export async function declareSets(namespace: Namespace): Promise<void> {
-  await namespace.exec('nft', [
-    'table inet site { set paid { type ipv6_addr; flags interval; }; map ports { type ipv4_addr . inet_service : verdict; }; }',
-  ]);
+  await namespace.exec('nft', [siteTable]);
   await namespace.exec('ipset', ['create', 'banned', 'hash:net', 'comment']);
 }
 

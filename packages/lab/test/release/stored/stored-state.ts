@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import { type Cluster, waitFor } from '../../../src/index.ts';
 
 /** The replicated state of one member as plain values. */
@@ -52,6 +53,18 @@ export async function readStoredState(tree: string, dataDirectory: string): Prom
     expectations: sorted([...state.expectations.values()].map(plain)),
     ...(state.settings && { shared: sharedState(state) }),
   };
+}
+
+/**
+ * Each firewall's record in `takeovers/`.
+ * @param tree the built checkout whose daemon reads it
+ */
+export async function readTakeovers(tree: string, { firewalls }: Cluster): Promise<unknown[]> {
+  const { openTakeoverStore } = await import(
+    join(tree, 'packages/daemon/dist/path-checks/takeover-store.js')
+  );
+  const logger = { warn: (_: object, message: string) => expect.unreachable(message) };
+  return firewalls.map((it) => openTakeoverStore(it.dataDirectory, 'default', logger).record);
 }
 
 function sharedState({ settings, tokens, sets, steering }) {

@@ -10,7 +10,7 @@ export const pairFailover =
   'A pair needs a witness to fail over only in the VRRP mode strict, or without VRRP.';
 
 /** The oldest release with which this one forms a cluster. */
-export const previousRelease = '0.5.0';
+export const previousRelease = '0.6.0';
 
 export const upgradeSteps = `upgrade to ${previousRelease} first, or stop all members and upgrade them together`;
 

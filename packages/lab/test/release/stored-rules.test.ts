@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import type { Firewall } from '../../src/index.ts';
+import { expectRules, managed, nft } from '../rules/managed-site.ts';
+import { withCluster } from '../support/with-cluster.ts';
+import { releasesFrom } from './releases.ts';
+import { rulesets, writeLocalFile } from './stored/rulesets.ts';
+import { unpackData } from './stored/unpack-data.ts';
+
+async function expectTexts({ raftwall }: Firewall): Promise<void> {
+  for (const { revision, text } of Object.values(rulesets)) {
+    const view = JSON.parse(await raftwall.read(`/v1/rules?revision=${revision}`));
+    expect(view).toMatchObject({ revision, text });
+  }
+}
+
+it.for(releasesFrom('0.6.0'))(
+  'the revisions that release $version has stored open whole',
+  (release) =>
+    withCluster(
+      managed,
+      async ({ firewalls }) => {
+        await expectRules(firewalls, 'including');
+        for (const firewall of firewalls) {
+          await expectTexts(firewall);
+          expect(await nft(firewall, 'list table inet site')).toMatch(/guest.*drop/s);
+        }
+      },
+      async (cluster) => {
+        await unpackData(release, 'stopped', cluster);
+        for (const firewall of cluster.firewalls) writeLocalFile(firewall);
+      },
+    ),
+);
