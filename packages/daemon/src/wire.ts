@@ -245,13 +245,13 @@ class WiredNode implements RunningNode {
       ...this.#wiring,
       sets: {
         names: () => this.#config.sets?.map(setName) ?? [],
-        stored: (name) => this.#shared?.sets.stored(name),
         expectLoad: (name, load) => this.#shared?.sets.expectLoad(name, load),
       },
       newest: () =>
         this.#member?.isCaughtUp
           ? rulesetOf(this.#member.dependencies.state.settings.at(-1))
           : null,
+      listing: () => this.#host?.ruleset.texts ?? null,
       listRules: () => void this.#host?.ruleset.refresh(),
     });
     this.#rules = rules;

@@ -27,12 +27,15 @@ export const STEERING_TABLE = 'raftwall_steering';
 export const STEERING_FAMILIES: readonly number[] = [NFPROTO_NETDEV, AF_INET, AF_INET6];
 /** The tables, of the families ip and ip6, that count packets during a planned move. */
 export const DRILL_TABLE = 'raftwall_drill';
+/** For a moment, it has the sets of a ruleset that is being checked. It has no rules. */
+export const SCRATCH_TABLE = 'raftwall_scratch';
 /** All nftables tables of raftwalld. */
 export const OWN_TABLES: readonly string[] = [
   OWN_TABLE,
   CONNTRACKD_TABLE,
   STEERING_TABLE,
   DRILL_TABLE,
+  SCRATCH_TABLE,
 ];
 
 /** NFPROTO_*, by the names that nft uses. */

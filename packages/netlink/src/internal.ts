@@ -1,7 +1,13 @@
 // For raftwall's own packages. It may change in any release.
 
 export { writeEvent } from './conntrack/event-encoder.ts';
-export { hasIpsecPolicies, listBaseChains, listLinks, listTables } from './host/inventory.ts';
+export {
+  hasIpsecPolicies,
+  listBaseChains,
+  listLinks,
+  listTables,
+  nftablesGeneration,
+} from './host/inventory.ts';
 export { SELECTORS_MAX } from './queue/queue-ruleset.ts';
 export { AnswerSocket } from './routing/answer-socket.ts';
 export { canLookUp, ForwardingLookup } from './routing/forwarding-lookup.ts';

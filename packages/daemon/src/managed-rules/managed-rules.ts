@@ -1,12 +1,16 @@
 import { kernelIncarnation } from '@raftwall/netlink';
-import type { Clock, PeerCalls } from '@raftwall/replicator';
+import { type Clock, type PeerCalls, type Problem, problem } from '@raftwall/replicator';
 import type { DaemonConfig } from '../config/options.ts';
 import { includeDirectoryOf } from '../config/rules-options.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
+import { coalesced } from '../runtime/pacing.ts';
 import type { NewEvent } from '../timeline/stored-event.ts';
 import { BootRules } from './boot/boot-rules.ts';
-import { NftHost, type NftPlan } from './nft-host.ts';
+import type { SetSource } from './elements/set-loads.ts';
+import { scriptOf } from './local-includes.ts';
+import { NftHost } from './nft-host.ts';
+import type { NftPlan } from './plan.ts';
 import { RulesFiles } from './rules-files.ts';
 import { type ReturnCause, type RulesChange, RulesKeeper } from './rules-keeper.ts';
 import {
@@ -16,7 +20,6 @@ import {
   type StepResult,
 } from './rules-topics.ts';
 import type { Ruleset } from './ruleset.ts';
-import { RunTimeElements, type SetSource } from './run-time-elements.ts';
 
 export interface ManagedRulesDependencies {
   readonly config: () => DaemonConfig;
@@ -28,6 +31,8 @@ export interface ManagedRulesDependencies {
   readonly newest: () => Ruleset | null;
   /** Has the rules listed again for the comparison. */
   readonly listRules: () => void;
+  /** That listing. It is another object after each change of the kernel's rules. */
+  readonly listing: () => object | null;
 }
 
 const returnTexts: Readonly<Record<ReturnCause, string>> = {
@@ -39,16 +44,20 @@ const returnTexts: Readonly<Record<ReturnCause, string>> = {
 /** The firewalls load a change within this time of each other, and list it. */
 const changingMs = 5_000;
 const listAfterMs = 1_000;
+const shownLengthMax = 160;
 const done: StepResult = { errors: [], warnings: [] };
 
 /** This member's part in the cluster's ruleset. A witness only answers that it is one. */
 export class ManagedRules {
   readonly boot: BootRules;
   readonly #dependencies: ManagedRulesDependencies;
+  readonly #host: NftHost;
   readonly #keeper: RulesKeeper<NftPlan>;
   /** Events wait here until the timeline has started. */
   readonly #earlyEvents: NewEvent[] = [];
   #record: (event: NewEvent) => unknown = (event) => this.#earlyEvents.push(event);
+  readonly #checkDrift = coalesced(() => this.#followListing());
+  #checkedListing: object | null = null;
   #changedAtMs = Number.NEGATIVE_INFINITY;
   #listTimer: NodeJS.Timeout | undefined;
 
@@ -64,19 +73,18 @@ export class ManagedRules {
         logger,
         isManaged: () => !witness && this.#refusal === null,
         whenSettled: (work) => this.#keeper.whenSettled(work),
-        onLoad: () => this.#noteLoad(),
+        onLoad: () => this.#noteBoot(),
       },
     );
-    const host = new NftHost({
-      files: new RulesFiles(dataDir, incarnation),
-      elements: new RunTimeElements(sets),
-      includeDirectory,
-      node: id,
+    this.#host = new NftHost({
+      files: new RulesFiles(() => this.boot.directory, dataDir, incarnation),
+      sets,
+      scriptOf: (ruleset) => scriptOf(ruleset, includeDirectory, id),
       boot: this.boot,
       onLoad: () => this.#noteLoad(),
     });
     this.#keeper = new RulesKeeper({
-      host,
+      host: this.#host,
       clock,
       onReturn: (cause) =>
         this.#note('warning', `returned to its earlier rules, because ${returnTexts[cause]}`),
@@ -87,6 +95,15 @@ export class ManagedRules {
   get error(): string | null {
     if (this.#refusal !== null) return null;
     return this.#keeper.error?.replaceAll('\n', '. ') ?? null;
+  }
+
+  get problems(): readonly Problem[] {
+    const { id } = this.#dependencies.config().node;
+    const [first, ...others] = this.#refusal === null ? this.#host.drift : [];
+    if (first === undefined) return this.boot.problems;
+    const more = others.length > 0 ? ', and more' : '';
+    const text = `The kernel of ${id} differs from the confirmed rules: ${first.slice(0, shownLengthMax)}${more}.`;
+    return [...this.boot.problems, problem('rules-drift', id, text)];
   }
 
   /** The firewalls' rules may differ now, and will be equal in a moment. */
@@ -137,6 +154,11 @@ export class ManagedRules {
     });
   }
 
+  poll(): void {
+    void this.follow();
+    void this.#checkDrift();
+  }
+
   /** Resolves when this firewall has the newest ruleset, or `error` is set. */
   async follow(): Promise<void> {
     if (this.#wanted() !== null) await this.#keeper.follow(() => this.#wanted());
@@ -166,8 +188,8 @@ export class ManagedRules {
     try {
       if (this.#refusal !== null) throw new Error(this.#refusal);
       await this.follow();
-      const { warnings, isSame } = await this.#keeper.check(change, isDryRun);
-      return { errors: [], warnings, isFirewall: true, isSame, drift: [] };
+      const { warnings, isSame, drift } = await this.#keeper.check(change, isDryRun);
+      return { errors: [], warnings, isFirewall: true, isSame, drift };
     } catch (error) {
       return { ...failure(error), isFirewall: true, isSame: false, drift: [] };
     }
@@ -178,13 +200,31 @@ export class ManagedRules {
     this.#changedAtMs = performance.now();
     if (node.witness) return done;
     try {
-      const warnings = await this.#keeper.load(id, firewalls, forMs);
+      await this.#keeper.load(id, firewalls, forMs);
       const by = this.#keeper.unconfirmed?.change.by;
       if (isJudged) this.#note('info', `loaded the rules of ${by}, which need a confirmation`);
-      return { errors: [], warnings };
+      return done;
     } catch (error) {
       return failure(error);
     }
+  }
+
+  async #followListing(): Promise<void> {
+    const { listing, logger } = this.#dependencies;
+    const current = listing();
+    if (current === this.#checkedListing || this.#refusal !== null) return;
+    try {
+      if (!(await this.#host.checkDrift())) return;
+    } catch (error) {
+      logger.warn(`Could not compare the kernel with the confirmed rules: ${messageOf(error)}`);
+    }
+    this.#checkedListing = current;
+  }
+
+  async #noteBoot(): Promise<void> {
+    this.#noteLoad();
+    // Without this listing, a later one counts.
+    await this.#host.noteBoot().catch(() => undefined);
   }
 
   #noteLoad(): void {

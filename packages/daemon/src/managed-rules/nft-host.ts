@@ -1,190 +1,156 @@
-import { listTables } from '@raftwall/netlink/internal';
-import { isOwnTable } from '../config/table-names.ts';
-import { messageOf } from '../runtime/failure-text.ts';
+import { nftablesGeneration } from '@raftwall/netlink/internal';
 import type { BootRules } from './boot/boot-rules.ts';
-import { scriptOf } from './local-includes.ts';
-import { type Outline, outlineOf } from './outline.ts';
-import type { ConfirmedRules, RulesFiles, WayBack } from './rules-files.ts';
+import { commitChange } from './change.ts';
+import { type Baseline, baselineOf } from './drift.ts';
+import { DriftWatch } from './drift-watch.ts';
+import { DeclaredSets } from './elements/declared-sets.ts';
+import type { SetSource } from './elements/set-loads.ts';
+import { type ListedTable, listPresent } from './listing.ts';
+import type { Outline } from './outline.ts';
+import type { OwnPart } from './ownership.ts';
+import { type NftPlan, type PlanContext, planOf, replacedParts } from './plan.ts';
+import type { RulesFiles } from './rules-files.ts';
 import type { RulesHost } from './rules-keeper.ts';
 import type { Ruleset } from './ruleset.ts';
-import type { RunTimeElements } from './run-time-elements.ts';
-import { restoreIptables, type SavedTable, saveTable } from './saved-tables.ts';
-import { lineAt } from './script.ts';
-import { PlacedError } from './statements.ts';
-import { checkTransaction, commitTransaction, type Transaction } from './transaction.ts';
-
-/** A ruleset that nft has checked on this firewall. */
-export interface NftPlan extends ConfirmedRules {
-  readonly outline: Outline;
-  readonly transaction: Transaction;
-  readonly wayBack: WayBack;
-  /** With its includes, it equals the confirmed ruleset. */
-  readonly isSame: boolean;
-  readonly warnings: readonly string[];
-}
+import type { Script } from './script.ts';
+import { SiteRules } from './site-rules.ts';
+import { fromFormer, goBack } from './way-back.ts';
 
 export interface NftHostDependencies {
   readonly files: RulesFiles;
-  readonly elements: RunTimeElements;
-  readonly includeDirectory: string;
-  readonly node: string;
-  readonly boot: BootRules;
+  readonly sets: SetSource;
+  readonly boot: Pick<BootRules, 'read' | 'write' | 'noteLoaded' | 'isBlocked'>;
+  readonly scriptOf: (ruleset: Ruleset) => Promise<Script>;
   readonly onLoad: () => void;
 }
 
-type Confirmed = ConfirmedRules & { readonly outline: Outline };
+/** For all runs of nft in one check. */
+const checkMsMax = 60_000;
 
-const noOutline: Outline = { tables: [], flushed: [], body: '', foreignChange: null };
-
-/** Loads rulesets with nft. raftwall's own tables are never part of a transaction. */
+/** Loads rulesets with nft. Only the tables of the site's own files are part of a transaction. */
 export class NftHost implements RulesHost<NftPlan> {
   readonly #dependencies: NftHostDependencies;
-  #confirmed: Confirmed | null = null;
-  #wayBack: WayBack | null = null;
-  /** The text of this run's last load. */
-  #loaded: string | null = null;
+  readonly #site: SiteRules;
+  readonly #drift: DriftWatch;
+  readonly #declared = new DeclaredSets();
+  /** It exists from before the load of a change until that is confirmed or undone. */
+  #pending: PlanContext['pending'] = null;
+  /** Of the last load. */
+  #baseline: Promise<Baseline | null> = Promise.resolve(null);
+  /** A load ends the checks that run beside it. They would delay it, and their result would be wrong. */
+  #checks = new AbortController();
 
   constructor(dependencies: NftHostDependencies) {
     this.#dependencies = dependencies;
+    this.#site = new SiteRules(dependencies.boot, dependencies.files);
+    this.#drift = new DriftWatch(dependencies.files);
+  }
+
+  /** How the kernel differs from the confirmed rules, as of the last `checkDrift`. */
+  get drift(): readonly string[] {
+    return this.#isComparable ? this.#drift.lines : [];
   }
 
   async open(): Promise<{ confirmed: string | null; wayBack: string | null }> {
-    const { files, boot } = this.#dependencies;
-    const found = await boot.read();
-    const stored = found?.id ? { id: found.id, text: found.text } : null;
-    // A file that was damaged by hand counts as none, so the log's ruleset replaces it.
-    const outline = stored && (await outlineOf(stored.text).catch(() => null));
-    this.#confirmed = outline && { ...stored, outline };
-    this.#wayBack = await files.readWayBack();
-    return { confirmed: this.#confirmed?.id ?? null, wayBack: this.#wayBack?.id ?? null };
+    const { files } = this.#dependencies;
+    await this.#site.read();
+    await this.#drift.open();
+    const former = await files.readFormerWayBack();
+    const confirmed = this.#site.id === null ? null : this.#site.outline;
+    const wayBack = former ? await fromFormer(former, confirmed) : await files.readWayBack();
+    this.#pending = wayBack && { wayBack, sets: null };
+    return { confirmed: this.#site.id, wayBack: wayBack?.id ?? null };
   }
 
   async prepare(ruleset: Ruleset): Promise<NftPlan> {
-    const { id, name } = ruleset;
-    const { includeDirectory, node } = this.#dependencies;
-    const script = await scriptOf(ruleset, includeDirectory, node);
-    const { text } = script;
-    const placeOf = (line: number): string => script.placeOf(line);
-    const fail = (error: unknown): never => {
-      if (!(error instanceof PlacedError)) throw error;
-      throw new Error(`${placeOf(lineAt(text, error.offset))}: ${error.message}`);
-    };
-    const outline = await outlineOf(text).catch(fail);
-    const removed = this.#removedBy(outline);
-    const transaction = { removed, body: outline.body, placeOf };
-    await checkTransaction(transaction);
-    if (outline.foreignChange !== null) fail(outline.foreignChange);
-    if (outline.tables.length + outline.flushed.length === 0)
-      throw new Error(`${name} has no table. To remove all rules, write: flush ruleset`);
-    const wayBack = { id, tables: outline.tables, saved: await this.#save(removed, text) };
-    await this.#checkWayBack(wayBack);
-    const isSame = outline.body === this.#confirmed?.outline.body;
-    const warnings = this.#warningsFor(removed);
-    return { id, text, outline, transaction, wayBack, isSame, warnings };
+    const [changed, late] = [this.#checks.signal, AbortSignal.timeout(checkMsMax)];
+    const signal = AbortSignal.any([changed, late]);
+    try {
+      // The setup may have taken over a file since the start.
+      if (this.#site.id === null) await this.#site.read();
+      const plan = await planOf(ruleset, await this.#dependencies.scriptOf(ruleset), {
+        site: this.#site,
+        declared: this.#declared,
+        pending: this.#pending,
+        driftOf: (listed) => this.#driftOf(listed),
+        signal,
+      });
+      signal.throwIfAborted();
+      return plan;
+    } catch (error) {
+      if (changed.aborted) throw new Error('the rules have changed during the check. Try again');
+      if (late.aborted)
+        throw new Error(`nft has not checked the rules within ${checkMsMax / 1_000} s`);
+      throw error;
+    }
   }
 
   async saveWayBack({ wayBack }: NftPlan): Promise<void> {
     await this.#dependencies.files.writeWayBack(wayBack);
-    this.#wayBack = wayBack;
+    this.#pending = { wayBack, sets: this.#pending?.sets ?? null };
   }
 
-  async load({ transaction, outline }: NftPlan): Promise<readonly string[]> {
-    const emptied = await this.#commit(transaction, outline.tables);
-    return emptied.map(
-      (set) =>
-        `some run-time elements of ${set} conflict with the new rules, and were not loaded with them`,
-    );
+  async load({ id, change, parts, generation, kept, wayBack }: NftPlan): Promise<void> {
+    const { outline } = change;
+    await this.#changeKernel(async () => {
+      const isListed = nftablesGeneration() === generation;
+      const present = isListed ? parts : await this.#listParts(outline);
+      await commitChange(change, present, kept, this.#dependencies.sets);
+    });
+    this.#pending = { wayBack, sets: change.newSets };
+    this.#baseline = baselineOf(id, outline.tables.keys(), false).catch(() => null);
   }
 
-  async saveConfirmed({ id, text, outline }: NftPlan): Promise<void> {
-    const { boot } = this.#dependencies;
-    await boot.noteLoaded();
-    await boot.write({ id, text: outline.body }, outline.tables);
-    this.#confirmed = { id, text, outline };
+  async saveConfirmed({ id, change }: NftPlan): Promise<void> {
+    await this.#dependencies.boot.noteLoaded();
+    await this.#site.confirm(id, change.outline);
+    await this.#drift.set(await this.#baseline);
   }
 
-  /** For a moment, packets must pass both the tables of iptables and the rules that go. */
-  async goBack(): Promise<void> {
-    const wayBack = this.#wayBack!;
-    for (const it of wayBack.saved) if (it.tool !== 'nft') await restoreIptables(it);
-    const transaction = this.#undoing(wayBack);
-    await this.#commit(transaction, transaction.removed);
+  goBack(): Promise<void> {
+    return this.#changeKernel(() => goBack(this.#pending!.wayBack, this.#dependencies.sets));
   }
 
   async removeWayBack(): Promise<void> {
     await this.#dependencies.files.removeWayBack();
+    this.#pending = null;
   }
 
-  get #confirmedOutline(): Outline {
-    return this.#confirmed?.outline ?? noOutline;
+  /** The boot has loaded the confirmed rules. @throws {Error} If nft fails. */
+  async noteBoot(): Promise<void> {
+    const { expected } = this.#site;
+    if (expected !== null) await this.#drift.noteBoot(expected);
   }
 
-  #removedBy({ tables, flushed }: Outline): string[] {
-    const flushedTables = presentTables().filter((it) => flushed.includes(it.split(' ')[0]!));
-    return [...new Set([...tables, ...this.#confirmedOutline.tables, ...flushedTables])];
+  /** @returns false if a change has come between @throws {Error} If nft fails. */
+  async checkDrift(): Promise<boolean> {
+    const [{ expected }, { signal }] = [this.#site, this.#checks];
+    const isCurrent = (): boolean => !signal.aborted && this.#isComparable;
+    if (expected !== null && isCurrent()) await this.#drift.check(expected, isCurrent);
+    return isCurrent();
   }
 
-  async #save(removed: readonly string[], ruleset: string): Promise<SavedTable[]> {
-    const { elements } = this.#dependencies;
-    const isForeign = (table: string): boolean => !this.#confirmedOutline.tables.includes(table);
-    const saved: SavedTable[] = [];
-    for (const table of presentTables().filter((it) => removed.includes(it) && isForeign(it))) {
-      const { tool, text } = await saveTable(table);
-      saved.push({ table, tool, text: await elements.removeFrom(text, table, ruleset) });
-    }
-    return saved;
+  get #isComparable(): boolean {
+    return this.#pending === null && !this.#dependencies.boot.isBlocked;
   }
 
-  async #checkWayBack(wayBack: WayBack): Promise<void> {
-    const { saved } = wayBack;
-    try {
-      for (const it of saved) if (it.tool !== 'nft') await restoreIptables(it, '--test');
-      if (saved.some(({ tool }) => tool === 'nft')) await checkTransaction(this.#undoing(wayBack));
-    } catch (error) {
-      const cause = messageOf(error).split('\n')[0];
-      throw new Error(`the present rules could not be loaded again after a mistake: ${cause}`);
-    }
-  }
-
-  /** It flushes nothing: tables that other programs have made since the confirmation stay. */
-  #undoing(wayBack: WayBack | null): Transaction {
-    const { tables = [], saved = [] } = wayBack ?? {};
-    const confirmed = this.#confirmedOutline;
-    const listed = saved.filter(({ tool }) => tool === 'nft');
-    const isOfIptables = (table: string): boolean =>
-      saved.some((it) => it.table === table && it.tool !== 'nft');
-    const removed = new Set([...tables, ...confirmed.tables, ...listed.map(({ table }) => table)]);
-    return {
-      removed: [...removed].filter((it) => !isOfIptables(it)),
-      body: [confirmed.body, ...listed.map(({ text }) => text)].join('\n'),
-      placeOf: (line) => `line ${line} of the earlier rules`,
+  async #changeKernel(work: () => Promise<void>): Promise<void> {
+    const renew = (): void => {
+      this.#checks.abort();
+      this.#checks = new AbortController();
+      this.#dependencies.onLoad();
     };
+    renew();
+    await work().finally(renew);
   }
 
-  async #commit(transaction: Transaction, tables: readonly string[]): Promise<readonly string[]> {
-    const { elements, onLoad } = this.#dependencies;
-    const present = this.#loaded ?? this.#confirmedOutline.body;
-    const carried = await elements.collect(present, transaction.body, tables);
-    onLoad();
-    const emptied = await commitTransaction(transaction, carried).finally(onLoad);
-    this.#loaded = transaction.body;
-    return emptied;
+  async #listParts(outline: Outline): Promise<OwnPart[]> {
+    const listed = await listPresent(this.#site.replacedBy(outline), { isTerse: true });
+    return replacedParts(listed, outline, { site: this.#site, pending: this.#pending });
   }
 
-  #warningsFor(removed: readonly string[]): string[] {
-    const warnings: string[] = [];
-    const others = presentTables().filter((it) => !removed.includes(it));
-    if (this.#confirmed === null && others.length > 0)
-      warnings.push(
-        `these tables are not in the file, so they stay in force, and raftwall does not load them at a boot: ${others.join(', ')}`,
-      );
-    return warnings;
+  async #driftOf(listed: readonly ListedTable[]): Promise<readonly string[] | null> {
+    const { expected } = this.#site;
+    return expected === null || !this.#isComparable ? null : await this.#drift.of(expected, listed);
   }
-}
-
-/** Those that `flush ruleset` would remove, apart from raftwall's own. */
-function presentTables(): string[] {
-  return listTables()
-    .filter(({ name, hasOwner }) => !hasOwner && !isOwnTable(name))
-    .map(({ family, name }) => `${family} ${name}`);
 }

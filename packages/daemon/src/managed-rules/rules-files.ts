@@ -1,47 +1,84 @@
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { replaceFile } from '../setup/replace-file.ts';
-import type { SavedTable } from './saved-tables.ts';
+import type { Baseline } from './drift.ts';
+import type { Owned } from './ownership.ts';
+import type { FormerWayBack, WayBack } from './way-back.ts';
 
-/** The last confirmed ruleset, with this firewall's includes in it. */
-export interface ConfirmedRules {
-  readonly id: string;
-  readonly text: string;
-}
-
-/** What the kernel needs beside the confirmed ruleset, to be as it was before a change. */
-export interface WayBack {
-  readonly id: string;
-  /** The tables of the change. */
-  readonly tables: readonly string[];
-  readonly saved: readonly SavedTable[];
-}
-
-/** The way back, in the folder `rules` of the data directory. It means nothing after a boot. */
+/** What raftwalld knows of this kernel's rules. The files are beside the second copy of the ruleset, so they outlast the data directory. */
 export class RulesFiles {
-  readonly #file: string;
+  readonly #directory: () => string;
+  readonly #formerWayBack: string;
   readonly #boot: string;
 
-  constructor(dataDir: string, boot: string) {
-    this.#file = join(dataDir, 'rules', 'way-back');
+  /** @param boot A way back means nothing in another one. */
+  constructor(directory: () => string, dataDir: string, boot: string) {
+    this.#directory = directory;
+    this.#formerWayBack = join(dataDir, 'rules', 'way-back');
     this.#boot = boot;
   }
 
-  async readWayBack(): Promise<WayBack | null> {
-    const content = await readFile(this.#file, 'utf8').catch((error) =>
-      error.code === 'ENOENT' ? '' : Promise.reject(error),
-    );
-    const start = `${this.#boot}\n`;
-    return content.startsWith(start) ? JSON.parse(content.slice(start.length)) : null;
+  readWayBack(): Promise<WayBack | null> {
+    return this.#readOfBoot(this.#pathOf('undo'));
   }
 
-  async writeWayBack(wayBack: WayBack): Promise<void> {
-    await mkdir(dirname(this.#file), { recursive: true, mode: 0o700 });
-    const options = { draft: `${this.#file}.draft`, isSynced: false };
-    await replaceFile(this.#file, `${this.#boot}\n${JSON.stringify(wayBack)}`, options);
+  readFormerWayBack(): Promise<FormerWayBack | null> {
+    return this.#readOfBoot(this.#formerWayBack);
   }
 
-  removeWayBack(): Promise<void> {
-    return rm(this.#file, { force: true });
+  writeWayBack(wayBack: WayBack): Promise<void> {
+    return write(this.#pathOf('undo'), `${this.#boot}\n${JSON.stringify(wayBack)}`, false);
   }
+
+  async removeWayBack(): Promise<void> {
+    for (const it of [this.#pathOf('undo'), this.#formerWayBack])
+      if ((await read(it)) !== null) await rm(it);
+  }
+
+  readBaseline(): Promise<Baseline | null> {
+    return this.#readIfWhole('loaded.json');
+  }
+
+  writeBaseline(baseline: Baseline): Promise<void> {
+    return write(this.#pathOf('loaded.json'), JSON.stringify(baseline), false);
+  }
+
+  /** The tables of the nftables.conf that the setup has taken over, as far as no revision has replaced them. */
+  async readInherited(): Promise<Owned> {
+    return (await this.#readIfWhole<Owned>('inherited.json')) ?? {};
+  }
+
+  writeInherited(owned: Owned): Promise<void> {
+    return write(this.#pathOf('inherited.json'), JSON.stringify(owned), true);
+  }
+
+  #pathOf(name: string): string {
+    return join(this.#directory(), name);
+  }
+
+  async #readOfBoot<Content>(path: string): Promise<Content | null> {
+    const [content, start] = [await read(path), `${this.#boot}\n`];
+    return content?.startsWith(start) ? JSON.parse(content.slice(start.length)) : null;
+  }
+
+  /** A power cut may have left the file empty. */
+  async #readIfWhole<Content>(name: string): Promise<Content | null> {
+    try {
+      return JSON.parse((await read(this.#pathOf(name))) ?? 'null');
+    } catch {
+      return null;
+    }
+  }
+}
+
+/** @returns null if the file does not exist */
+function read(path: string): Promise<string | null> {
+  return readFile(path, 'utf8').catch((error) =>
+    error.code === 'ENOENT' ? null : Promise.reject(error),
+  );
+}
+
+async function write(path: string, content: string, isSynced: boolean): Promise<void> {
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  await replaceFile(path, content, { draft: `${path}.draft`, isSynced });
 }

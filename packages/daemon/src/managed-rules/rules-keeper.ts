@@ -6,11 +6,11 @@ import type { Ruleset } from './ruleset.ts';
 export interface RulesHost<Plan> {
   /** The ids that the disk has. A way back from an earlier boot does not count. */
   open(): Promise<{ readonly confirmed: string | null; readonly wayBack: string | null }>;
-  /** Changes nothing. @throws {Error} If the ruleset would not load. */
+  /** Changes nothing, and may run beside the other steps. @throws {Error} If the ruleset would not load. */
   prepare(ruleset: Ruleset): Promise<Plan>;
+  /** If an earlier way back is still saved, this one leads there too. */
   saveWayBack(plan: Plan): Promise<void>;
-  /** @returns warnings */
-  load(plan: Plan): Promise<readonly string[]>;
+  load(plan: Plan): Promise<void>;
   /** The next boot loads it. */
   saveConfirmed(plan: Plan): Promise<void>;
   /** Loads the rules from before the saved way back. It may be repeated. */
@@ -81,10 +81,10 @@ export class RulesKeeper<Plan> {
   error: string | null = null;
   readonly #dependencies: RulesKeeperDependencies<Plan>;
   readonly #turns = new Turns();
+  /** They have a queue of their own, so that an undo never waits for one. */
+  readonly #dryRuns = new Turns();
   #state: State<Plan> = { name: 'settled' };
   #checked: Checked<Plan> | null = null;
-  /** The kernel may have elements that an undone change has declared. They are known only once the log is read. */
-  #needsReload = false;
   #failed: { readonly id: string; readonly atMs: number } | null = null;
   #cancelTimer: () => void = () => undefined;
   #isStopped = false;
@@ -115,7 +115,6 @@ export class RulesKeeper<Plan> {
       this.confirmed = confirmed;
       if (wayBack === null) return;
       if (wayBack === confirmed) return await host.removeWayBack();
-      this.#needsReload = true;
       await this.#return('restart');
     });
   }
@@ -131,24 +130,26 @@ export class RulesKeeper<Plan> {
 
   /** @param isDryRun otherwise `load` may follow @throws {Error} If it cannot be loaded now. */
   check(change: RulesChange, isDryRun: boolean): Promise<Plan> {
+    const { host, clock } = this.#dependencies;
+    if (isDryRun) return this.#dryRuns.take(() => host.prepare(change.ruleset));
     return this.#turns.take(async () => {
-      const { host, clock } = this.#dependencies;
-      if (!isDryRun) this.#requireIdle();
+      this.#requireIdle();
       const plan = await host.prepare(change.ruleset);
-      if (!isDryRun) this.#checked = { change, plan, atMs: clock.nowMs() };
+      this.#checked = { change, plan, atMs: clock.nowMs() };
       return plan;
     });
   }
 
-  /** Loads the checked change, until it is confirmed or the time is over. @returns warnings @throws {Error} If it is not loaded. */
-  load(id: string, firewalls: readonly string[], forMs: number): Promise<readonly string[]> {
+  /** Loads the checked change, until it is confirmed or the time is over. @throws {Error} If it is not loaded. */
+  load(id: string, firewalls: readonly string[], forMs: number): Promise<void> {
     return this.#turns.take(async () => {
       const checked = this.#takeChecked(id);
-      const warnings = await this.#load(checked.plan);
+      await this.#load(checked.plan);
+      if (this.#state.name === 'returning') this.error = null;
       const deadlineMs = this.#dependencies.clock.nowMs() + forMs;
       this.#state = { name: 'unconfirmed', deadlineMs, firewalls, ...checked };
+      this.#cancelTimer();
       this.#settleAfter(forMs);
-      return warnings;
     });
   }
 
@@ -176,12 +177,12 @@ export class RulesKeeper<Plan> {
   }
 
   #isDue({ id }: Ruleset): boolean {
-    if (this.#state.name !== 'settled') return false;
+    if (this.#state.name === 'unconfirmed' || this.#state.name === 'saving') return false;
     const nowMs = this.#dependencies.clock.nowMs();
     const hasJustFailed = this.#failed?.id === id && nowMs < this.#failed.atMs + retryMs.follow;
     // A checked change may be the repair.
     if (hasJustFailed || (this.#failed?.id === id && this.#isReserved)) return false;
-    return id !== this.confirmed || this.#needsReload;
+    return id !== this.confirmed;
   }
 
   get #isReserved(): boolean {
@@ -194,7 +195,8 @@ export class RulesKeeper<Plan> {
     if (this.#isStopped) throw new Error('raftwalld is stopping');
     if (state.name === 'unconfirmed')
       throw new Error(`the rules of ${state.change.by} are not confirmed yet`);
-    if (state.name !== 'settled') throw new Error(`the last change is not finished: ${this.error}`);
+    // After an undo that fails, a new change may be the repair.
+    if (state.name === 'saving') throw new Error(`the last change is not finished: ${this.error}`);
     if (this.#isReserved) throw new Error(`${this.#checked!.change.by} is changing the rules`);
   }
 
@@ -221,20 +223,19 @@ export class RulesKeeper<Plan> {
     }
   }
 
-  async #load(plan: Plan): Promise<readonly string[]> {
+  async #load(plan: Plan): Promise<void> {
     const { host } = this.#dependencies;
     await host.saveWayBack(plan);
     try {
-      return await host.load(plan);
+      await host.load(plan);
     } catch (error) {
-      await host.removeWayBack();
+      if (this.#state.name !== 'returning') await host.removeWayBack();
       throw error;
     }
   }
 
   async #keep(id: string, plan: Plan): Promise<void> {
     this.#state = { name: 'saving', id, plan };
-    this.#needsReload = false;
     this.#failed = null;
     await this.#settle();
   }

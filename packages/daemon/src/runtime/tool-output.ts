@@ -17,8 +17,16 @@ export interface ToolOutput {
   readonly text: string;
   readonly error: string | null;
   readonly isMissing: boolean;
-  /** After an error. */
   readonly stderr?: string;
+}
+
+export interface ToolOptions {
+  readonly signal?: AbortSignal | undefined;
+  readonly input?: string;
+  /** Of the program's address space. It needs `input`. */
+  readonly memoryMiBMax?: number;
+  /** Added to its environment. */
+  readonly variables?: Readonly<Record<string, string>>;
 }
 
 /** Runs a program that lists rules or sets. */
@@ -38,17 +46,18 @@ export async function toolOutput(
 export function runTool(
   file: string,
   args: readonly string[],
-  { signal, input }: { readonly signal?: AbortSignal; readonly input?: string } = {},
+  { signal, input, memoryMiBMax, variables }: ToolOptions = {},
 ): Promise<ToolOutput> {
-  const env = { ...process.env, PATH: toolPath, LC_ALL: 'C' };
+  const env = { ...process.env, ...variables, PATH: toolPath, LC_ALL: 'C' };
+  const limit = memoryMiBMax === undefined ? '' : `ulimit -v ${memoryMiBMax * 1_024}; `;
   const isFed = input !== undefined;
   return new Promise((resolve) => {
     const child = execFile(
       isFed ? '/bin/sh' : file,
-      isFed ? ['-c', withPlainInput, file, ...args] : args,
+      isFed ? ['-c', limit + withPlainInput, file, ...args] : args,
       { timeout: timeoutMs, maxBuffer: outputBytesMax, env, signal },
       (failure, text, stderr) => {
-        if (failure === null) return resolve({ text, error: null, isMissing: false });
+        if (failure === null) return resolve({ text, error: null, isMissing: false, stderr });
         const isMissing = failure.code === (isFed ? notFound : 'ENOENT');
         const reason = /^[^#\n].*/m.exec(stderr)?.[0] ?? silentReason(failure);
         resolve({

@@ -8,7 +8,7 @@ import type {
   SharedLog,
   Witness,
 } from '@raftwall/replicator';
-import { type SetBatch, type SetTable, type StoredSet, setId } from '@raftwall/replicator/sets';
+import type { SetBatch, SetTable } from '@raftwall/replicator/sets';
 import { OutdatedSets } from '../health/sets/outdated-sets.ts';
 import { SetHealth } from '../health/sets/set-health.ts';
 import type { SetReport } from '../health/sets/set-report.ts';
@@ -100,10 +100,6 @@ export class ReplicatedSets {
     this.names = names;
     this.#thread?.post({ kind: 'names', names });
     void this.poll();
-  }
-
-  stored(name: string): StoredSet | undefined {
-    return this.#table.sets.get(setId(name, this.#table.typeOn(this.#options.node, name)));
   }
 
   expectLoad(name: string, load: OwnLoad): void {

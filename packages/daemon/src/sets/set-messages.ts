@@ -15,6 +15,8 @@ export interface SetThreadOptions {
 export interface OwnLoad {
   /** The run-time elements that the load brings along. */
   readonly carried: readonly string[];
+  /** Those of them that an unconfirmed change had removed. */
+  readonly restored: readonly string[];
   /** Those that the ruleset before it has declared. */
   readonly declaredBefore: readonly string[];
 }

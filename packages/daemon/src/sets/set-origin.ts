@@ -67,6 +67,7 @@ export class SetOrigin {
     return {
       ...load,
       carried: keysWith(own.load.carried, load.keys),
+      restored: keysWith(own.load.restored, load.keys),
       declaredBefore: keysWith(own.load.declaredBefore, rows.keys()),
     };
   }

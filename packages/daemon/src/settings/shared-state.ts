@@ -79,7 +79,7 @@ export class SharedState {
     const text = `${current.node.id} cannot apply revision ${this.#newest?.revision ?? 0} of the cluster settings: ${error}`;
     return [
       ...(error === null ? [] : [problem('settings-not-applied', current.node.id, text)]),
-      ...this.#dependencies.rules.boot.problems,
+      ...this.#dependencies.rules.problems,
       ...this.sets.problems,
     ];
   }
@@ -133,7 +133,7 @@ export class SharedState {
   poll(): void {
     const { running, member, rules } = this.#dependencies;
     this.#host?.poll();
-    void rules.follow();
+    rules.poll();
     if (member.isCaughtUp) void running.follow(this.#newest);
     void this.sets.poll();
   }

@@ -17,6 +17,8 @@ const setupTest = readdirSync(setup)
 const afterPowerCuts = 'old-sets-used';
 /** These need systemd. test/walk/reboot.test.ts and boot-rules.test.ts apply their remedies. */
 const withSystemd = ['service-not-enabled', 'rules-not-loaded', 'boot-rules-differ'];
+/** This one needs `rules.managed`. test/rules/kernel-as-it-was.test.ts applies its remedy. */
+const withManagedRules = 'rules-drift';
 /** This one needs live sessions that fail. test/moves/bad-moves.test.ts applies its remedy. */
 const afterBadMove = 'move-failed';
 /** The lab's kernel has no SELinux. test/package/selinux.test.ts checks the module that this command loads. */
@@ -29,7 +31,9 @@ const hostWide =
 
 it('each problem whose remedy has a command or lines has a case in test/remedies', () => {
   const untested = Object.entries(problemKinds)
-    .filter(([code]) => ![afterPowerCuts, ...withSystemd, afterBadMove].includes(code))
+    .filter(
+      ([code]) => ![afterPowerCuts, ...withSystemd, withManagedRules, afterBadMove].includes(code),
+    )
     .filter(([code, { remedy }]) => isApplicable(remedy) && !setupTest.includes(`repair('${code}'`))
     .filter(
       ([code, { remedy, localCheck }]) =>

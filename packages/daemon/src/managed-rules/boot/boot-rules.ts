@@ -162,10 +162,10 @@ export class BootRules {
   /** Without the guard, only the kernel and nftables.conf can tell. */
   async #hasBootedWith({ text }: Copy): Promise<boolean> {
     const { tables } = await outlineOf(text);
-    const hasTable = listTables().some(({ family, name }) => tables.includes(`${family} ${name}`));
+    const hasTable = listTables().some(({ family, name }) => tables.has(`${family} ${name}`));
     const confs = await Promise.all(this.#files.confs.map(contentOf));
     const isIncluded = confs.some((it) => includesCopy(it ?? '', this.#files));
-    return tables.length === 0 || (hasTable && isIncluded);
+    return tables.size === 0 || (hasTable && isIncluded);
   }
 
   async #check(): Promise<void> {

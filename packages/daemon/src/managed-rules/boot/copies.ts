@@ -80,7 +80,7 @@ export class Copies {
   async repair(copy: Copy): Promise<Copy> {
     if (copy.id !== null && !copy.content.includes(`\n${sumMark}`)) {
       const { body, tables } = await outlineOf(copy.text);
-      return await this.write(copy.id, body, tables);
+      return await this.write(copy.id, body, [...tables.keys()]);
     }
     await this.#store(copy);
     return copy;

@@ -57,7 +57,7 @@ export class SimulatedFirewall {
         step(() => {
           this.#wayBack = id;
         }),
-      load: (id) => step(() => replace([this.bootsWith], id)).then(() => []),
+      load: (id) => step(() => replace([this.bootsWith], id)),
       saveConfirmed: (id) =>
         step(() => {
           this.bootsWith = id;

@@ -33,6 +33,17 @@ export const sharedStateKinds = {
       'Run `raftwall up` on that firewall, or make the include that the message names the only line of the file. Stop the tool that writes it.',
     risksSessions: false,
   },
+  'rules-drift': {
+    severity: 'warning',
+    title: "A firewall's rules differ from the confirmed ones",
+    cause:
+      'An operator or a program has changed a table of the ruleset with nft. raftwall does not revert that, because it may be an emergency rule. It is lost at the next boot or change of the rules.',
+    remedy:
+      '`raftwall rules diff` with your file shows all differences. Add the rule to the file if you need it. Then run `raftwall rules apply` with that file.',
+    risksSessions: false,
+    isShared: true,
+    showAfterMs: 3_000,
+  },
   'set-missing': {
     ...setRisk,
     title: 'A replicated set does not exist',

@@ -9,6 +9,8 @@ export interface SetLoad {
   readonly declared: ReadonlySet<string>;
   /** Those of the keys that raftwalld has brought along from the set before the load. */
   readonly carried?: ReadonlySet<string>;
+  /** Those of the carried keys that an undo has brought back. The log has them as deleted, or as declared by the undone change. */
+  readonly restored?: ReadonlySet<string>;
   /** The keys of the log that raftwalld knows from the ruleset before the load. */
   readonly declaredBefore?: ReadonlySet<string>;
   /**
@@ -43,6 +45,11 @@ export interface LoadContext {
 export function followLoad(merge: SetMerge, load: SetLoad, context: LoadContext): number {
   const unknown = context.origin.kind === 'reloaded' ? deleteReplaced(merge, load, context) : 0;
   for (const key of load.keys) if (!load.carried?.has(key)) declare(merge, key, load, context);
+  for (const key of load.restored ?? []) {
+    const own = merge.known.get(key);
+    if (own === undefined) continue;
+    merge.changes.put(key, rowOf(own, Operation.add, Source.runTime));
+  }
   return unknown;
 }
 
@@ -52,9 +59,8 @@ export function dropOutdated(merge: SetMerge, stored: StoredSet, load: SetLoad):
     merge.changes.newest(key) ?? stored.rows.get(key);
   const drop = (key: string): void =>
     merge.changes.put(key, rowOf(deleted, Operation.delete, newest(key)!.source));
-  // It was deleted while the load ran, or it is no run-time element after all.
-  for (const key of load.carried ?? [])
-    if (newest(key)?.expiresMs === 0 || newest(key)?.source === Source.declared) drop(key);
+  // It was deleted while the load ran.
+  for (const key of load.carried ?? []) if (newest(key)?.expiresMs === 0) drop(key);
   for (const key of load.declaredBefore ?? [])
     if (!load.keys.has(key) && isUnknown(newest(key)?.source)) drop(key);
 }

@@ -1,0 +1,23 @@
+// What the header of a listed set shows.
+
+export function hasRanges(header: string): boolean {
+  return /^\t\tflags .*\binterval\b/m.test(header);
+}
+
+/** The elements of one could be elements of the other. A `typeof` counts as a type of its own. */
+export function hasSameType(header: string, other: string): boolean {
+  return typeOf(header) === typeOf(other);
+}
+
+/** The kernel does not delete a chain or an object while an element refers to it. */
+export function refersToObjects(header: string): boolean {
+  return / : (verdict|counter|quota|limit|secmark|synproxy|ct[ _]\w+)$/.test(typeOf(header));
+}
+
+export function hasInterfaceIndexes(header: string): boolean {
+  return /\b(iface_index|[io]if)\b/.test(typeOf(header));
+}
+
+function typeOf(header: string): string {
+  return /^\t\ttype.*/m.exec(header)?.[0] ?? '';
+}

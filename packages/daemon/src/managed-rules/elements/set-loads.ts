@@ -1,0 +1,67 @@
+// The sets of one transaction.
+import { inSlices } from '../../runtime/pacing.ts';
+import type { OwnLoad } from '../../sets/set-messages.ts';
+import { elementsOf, type ListedSet, type ListedTable, listSet, setsIn } from '../listing.ts';
+import { elementText, type SetElement, uptimeMs } from './element.ts';
+import { startsOfAll } from './kernel-keys.ts';
+
+/** The replicated sets, by the names of `setName`. */
+export interface SetSource {
+  names(): readonly string[];
+  expectLoad(name: string, load: OwnLoad): void;
+}
+
+/** A set that a transaction creates again. */
+export interface SetLoad {
+  readonly elements: readonly SetElement[];
+  /** The elements of the file that comes into force, and those of the file that goes. */
+  readonly declared: readonly SetElement[];
+  readonly declaredBefore: readonly SetElement[];
+  /** The elements that an undo brings back, although the change has removed them. */
+  readonly restored: readonly SetElement[];
+}
+
+/** @returns null if the kernel has no such set, or one whose header does not pass the test @throws {Error} If nft fails. */
+export async function liveElements(
+  tables: readonly ListedTable[],
+  name: string,
+  test: (header: string) => boolean,
+): Promise<readonly SetElement[] | null> {
+  for (const table of tables)
+    for (const object of table.objects.values())
+      if (object.set !== null && `${table.name} ${object.name}` === name && test(object.set.header))
+        return await elementsOf(await listSet(table.name, object));
+  return null;
+}
+
+/** The sets that can stay in the kernel while their table is emptied. A table with flags is created again. */
+export function keepable(tables: readonly ListedTable[]): ReadonlyMap<string, ListedSet> {
+  return setsIn(tables.filter(({ head }) => !head.includes('\tflags ')));
+}
+
+export async function textsOf(elements: readonly SetElement[]): Promise<string[]> {
+  const [texts, nowMs] = [[] as string[], uptimeMs()];
+  await inSlices(elements.values(), (it) => {
+    const text = elementText(it, nowMs);
+    if (text !== null) texts.push(text);
+  });
+  return texts;
+}
+
+/** Without this, the thread of the replicated sets would take every element of a load for a declared one. */
+export async function announce(
+  source: SetSource,
+  loads: ReadonlyMap<string, SetLoad>,
+): Promise<void> {
+  for (const [name, { elements, declared, declaredBefore, restored }] of loads) {
+    if (!source.names().includes(`nft ${name}`)) continue;
+    const ofFile = new Set(await startsOfAll(declared));
+    const ofRunTime = async (some: readonly SetElement[]): Promise<string[]> =>
+      (await startsOfAll(some)).filter((it) => !ofFile.has(it));
+    source.expectLoad(`nft ${name}`, {
+      carried: await ofRunTime(elements),
+      restored: await ofRunTime(restored),
+      declaredBefore: await startsOfAll(declaredBefore),
+    });
+  }
+}

@@ -1,0 +1,144 @@
+// The check of a ruleset on one firewall. It changes nothing for packets.
+import { nftablesGeneration } from '@raftwall/netlink/internal';
+import { messageOf } from '../runtime/failure-text.ts';
+import { type Change, planSets, type SetPlan, transactionOf, withoutElements } from './change.ts';
+import { checkFile } from './checked-file.ts';
+import type { DeclaredSets, SetDeclarations } from './elements/declared-sets.ts';
+import { type ListedTable, listPresent, presentTables } from './listing.ts';
+import type { Outline } from './outline.ts';
+import { joinOwned, type OwnPart, ownedBy, replacedPartOf } from './ownership.ts';
+import type { Ruleset } from './ruleset.ts';
+import type { Script } from './script.ts';
+import type { SiteRules } from './site-rules.ts';
+import { checkTransaction } from './transaction.ts';
+import { behind, checkWayBack, type WayBack, wayBackOf } from './way-back.ts';
+
+/** A ruleset that nft has checked on this firewall. */
+export interface NftPlan {
+  readonly id: string;
+  readonly change: Change;
+  /** What it replaces, as the kernel had it in that generation. */
+  readonly parts: readonly OwnPart[];
+  readonly generation: number;
+  readonly kept: SetPlan['kept'];
+  readonly wayBack: WayBack;
+  /** With its includes, it equals the confirmed ruleset, and the kernel has that. */
+  readonly isSame: boolean;
+  readonly drift: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export interface PlanContext {
+  readonly site: SiteRules;
+  readonly declared: DeclaredSets;
+  /** A change that is in the kernel. Its sets are not known after a restart. */
+  readonly pending: { readonly wayBack: WayBack; readonly sets: SetDeclarations | null } | null;
+  /** @returns null if the kernel is not meant to have confirmed rules */
+  readonly driftOf: (listed: readonly ListedTable[]) => Promise<readonly string[] | null>;
+  readonly signal: AbortSignal;
+}
+
+/** @throws {Error} If the ruleset would not load, or could not be undone. */
+export async function planOf(
+  { id, name }: Ruleset,
+  script: Script,
+  context: PlanContext,
+): Promise<NftPlan> {
+  const { site, declared, pending, signal } = context;
+  const file = await checkFile(script, name, site.expected?.tables ?? [], signal);
+  const { outline, placeOf } = file;
+  const warnings = [...file.warnings];
+  const oldSets = pending?.sets ?? (await setsOfSite(context, warnings));
+  const change = { outline, placeOf, oldSets, newSets: await declared.of(outline, signal) };
+
+  const generation = nftablesGeneration();
+  const listed = await listPresent(site.replacedBy(outline), { signal });
+  const parts = replacedParts(listed, outline, context);
+  const sets = await planSets(change, parts);
+  const hasCarried = [...sets.loads.values()].some((it) => it.elements !== it.declared);
+  if (hasCarried)
+    await checkTransaction(
+      await transactionOf(change, parts, { ...sets, kept: new Set() }),
+      signal,
+    );
+  warnings.push(...sets.warnings, ...stayingTables(parts));
+
+  const drift = await context.driftOf(listed);
+  const replacesOnlyConfirmed = listed.every((it) => site.outline?.tables.has(it.name));
+  const exact = drift?.length === 0 && replacesOnlyConfirmed ? site.outline : null;
+  const saved = await wayBackOf(id, change, parts, sets);
+  const check = (it: WayBack): Promise<void> => checkWayBack(it, parts, sets.kept, signal);
+  const wayBack = pending
+    ? behind(pending.wayBack, saved, parts)
+    : await loadable(saved, exact, check);
+  const isSame = exact?.body === outline.body;
+  return {
+    id,
+    change,
+    parts,
+    generation,
+    kept: sets.kept,
+    wayBack,
+    isSame,
+    drift: drift ?? [],
+    warnings,
+  };
+}
+
+/** @throws {Error} If the file would remove another program's chains. */
+export function replacedParts(
+  listed: readonly ListedTable[],
+  outline: Outline,
+  { site, pending }: Pick<PlanContext, 'site' | 'pending'>,
+): OwnPart[] {
+  const owned = joinOwned(site.owned, pending?.wayBack.owned ?? {}, ownedBy(outline));
+  return listed.map((it) => replacedPartOf(it, owned, outline));
+}
+
+/** If they cannot be found, all elements count as run-time elements, so that no ban is lost. */
+async function setsOfSite(
+  { site, declared, signal }: PlanContext,
+  warnings: string[],
+): Promise<SetDeclarations> {
+  try {
+    return site.outline === null ? new Map() : await declared.of(site.outline, signal);
+  } catch (error) {
+    warnings.push(
+      `nft does not load the sets of the earlier rules, so all their elements stay: ${firstLineOf(error)}`,
+    );
+    return new Map();
+  }
+}
+
+/**
+ * nft cannot load every rule that it lists.
+ * @param exact The file that the kernel has, without any drift. Its text is a way back too.
+ */
+async function loadable(
+  saved: WayBack,
+  exact: Outline | null,
+  check: (wayBack: WayBack) => Promise<void>,
+): Promise<WayBack> {
+  try {
+    await check(saved);
+    return saved;
+  } catch (error) {
+    if (exact === null)
+      throw new Error(
+        `the present rules could not be loaded again after a mistake: ${firstLineOf(error)}. Delete that rule with nft`,
+      );
+    const body = withoutElements(exact, Object.keys(saved.sets));
+    return await loadable({ ...saved, body }, null, check);
+  }
+}
+
+function stayingTables(parts: readonly OwnPart[]): string[] {
+  const removed = parts.filter((it) => it.foreignChains.length === 0).map(({ name }) => name);
+  const others = presentTables().filter((it) => !removed.includes(it));
+  if (others.length === 0) return [];
+  return [`these tables are not in the file, and stay in force: ${others.join(', ')}`];
+}
+
+function firstLineOf(error: unknown): string {
+  return messageOf(error).split('\n')[0]!;
+}
