@@ -66,6 +66,12 @@ export class VrrpInstance {
     this.#runScript(process);
   }
 
+  /** At a graceful stop, a MASTER announces that it gives the VIP up. */
+  stop(): void {
+    if (this.state === 'MASTER') this.#send(0);
+    this.#enter('STOP');
+  }
+
   /** The machine is off. The package removes the track file at the next boot. */
   reset(): void {
     this.state = 'STOP';

@@ -113,6 +113,13 @@ export class Machine implements Host {
     for (const instance of this.instances) instance.start(this.keepalived);
   }
 
+  /** Does nothing unless it runs. */
+  stopKeepalived(): void {
+    if (this.keepalived === null) return;
+    for (const instance of this.instances) instance.stop();
+    this.killKeepalived();
+  }
+
   /** Its VIPs stay. */
   killKeepalived(): void {
     this.keepalived?.kill();

@@ -62,10 +62,13 @@ export async function replaceMember(machine: Machine, site: Site, ms: number): P
   if (change.force) {
     await site.world.sleep(1_000);
     site.world.coverage.add('declared gone');
-    if (
-      !(await request(partner!, 'members remove --force', (admin) => admin.changeMembers(change)))
-    )
-      site.world.fail('recovery: members remove --force is refused');
+    const remove = (): Promise<boolean> =>
+      request(partner!, 'members remove --force', (admin) => admin.changeMembers(change));
+    if (!(await remove())) {
+      // The refusal asks for this while the machine has the VIPs.
+      machine.stopKeepalived();
+      if (!(await remove())) site.world.fail('recovery: members remove --force is refused');
+    }
   } else await changeMembers(site, change);
   machine.disk = machine.newDisk(true);
   await join(machine, site);

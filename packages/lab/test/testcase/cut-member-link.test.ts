@@ -20,3 +20,23 @@ it('M9 a standby without its member link names the link, and advises no removal 
     await fw1.powerLoss();
     await expect.poll(() => fw2.raftwall.read('/v1/status')).toContain('remove fw1 --force');
   }));
+
+it('U2 a standby without its member link cannot remove the MASTER by force, until that has died', () =>
+  withCluster({ firewalls: 2 }, async (cluster) => {
+    const [fw1, fw2] = cluster.firewalls;
+    const remove = () => fw2.raftwall.command(['members', 'remove', 'fw1', '--force']);
+    const hasQuorum = async () => (await fw2.raftwall.status()).quorum;
+    await cluster.topology.setLink(fw2.index, 'members', 'down');
+    await expect.poll(hasQuorum).toBe(false);
+    await expect(remove()).rejects.toThrow(/fw2 is BACKUP, so fw1 may still have the VIPs/);
+    await cluster.topology.setLink(fw2.index, 'members', 'up');
+    await expect.poll(hasQuorum).toBe(true);
+    expect(cluster.holder).toBe(fw1);
+
+    await cluster.topology.setLink(fw2.index, 'members', 'down');
+    await expect.poll(hasQuorum).toBe(false);
+    await fw1.powerLoss();
+    await remove();
+    await expect.poll(hasQuorum).toBe(true);
+    expect(cluster.holder).toBe(fw2);
+  }));

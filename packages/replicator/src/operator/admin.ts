@@ -102,7 +102,7 @@ export class Admin implements AdminPort {
     this.#orders = new ClusterOrders(node, new OrderRelay(node), this.#listing);
     this.#switchover = new Switchover(options, node, this.board);
     this.#removalDrain = new RemovalDrain(node);
-    this.#memberChanges = new MemberChanges(options, node, sources);
+    this.#memberChanges = new MemberChanges(options, node, this.board, sources);
     const shared = { switchover: this.#switchover, status: () => this.status() };
     const { moveBars: bars, comparison, watchTraffic } = sources ?? {};
     const guard = new MoveGuard(node, { ...shared, watchTraffic });

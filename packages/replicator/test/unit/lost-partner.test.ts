@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { problem } from '../../src/health/registry/problems.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 
@@ -14,7 +15,7 @@ async function cutOffStandby(reason, code = '') {
   cluster.leader = '';
   fw2.contacts.set('fw1', { failure: { reason, code, message: 'm' }, silentMs: 7_000 });
   await cluster.clock.advance(5_000);
-  return fw2;
+  return Object.assign(fw2, { cluster });
 }
 
 const problemOf = ({ health }: WatchedNode, code: string) =>
@@ -64,4 +65,46 @@ it('M8 a clone reports what it is, and cannot remove the partner of its original
   expect(problemOf(fw2, 'no-quorum').remedy).toContain('Follow the remedy of node-cloned.');
   const removal = fw2.admin.changeMembers({ kind: 'remove', id: 'fw1', force: true });
   await expect(removal).rejects.toThrow('this node is a clone');
+});
+
+/** Asks for the forced removal of fw1, and lets `meanwhile` happen three seconds later. @returns The refusal, or "removed". */
+async function removeByForce(
+  { node, admin, cluster }: Awaited<ReturnType<typeof cutOffStandby>>,
+  meanwhile = (): void => undefined,
+) {
+  node.changeMembers = async (change) => void node.memberChanges.push(change);
+  const outcome = admin
+    .changeMembers({ kind: 'remove', id: 'fw1', force: true })
+    .then(() => 'removed', String);
+  await cluster.clock.advance(3_000);
+  meanwhile();
+  await cluster.clock.advance(6_000);
+  expect(node.memberChanges).toHaveLength((await outcome) === 'removed' ? 1 : 0);
+  return await outcome;
+}
+
+it('U2 a standby that stays BACKUP cannot remove the MASTER by force', async () => {
+  const fw2 = await cutOffStandby('timeout');
+  expect(await removeByForce(fw2)).toMatch(/fw2 is BACKUP, so fw1 may still have the VIPs/);
+});
+
+it('U2 the forced removal of a MASTER that has just died waits for the takeover', async () => {
+  const fw2 = await cutOffStandby('timeout');
+  expect(await removeByForce(fw2, () => fw2.node.setVrrp('MASTER'))).toBe('removed');
+});
+
+it('U2 a partner that returns during that wait is not removed', async () => {
+  const fw2 = await cutOffStandby('timeout');
+  const { cluster } = fw2;
+  const repair = (): void => {
+    cluster.node('fw1').connected = true;
+    cluster.leader = 'fw1';
+  };
+  expect(await removeByForce(fw2, repair)).toMatch(/fw1 is reachable again/);
+});
+
+it('U2 the last state of a keepalived that has stopped does not prevent the removal', async () => {
+  const fw2 = await cutOffStandby('timeout');
+  fw2.problems = [problem('keepalived-stopped', 'fw2', 'm')];
+  expect(await removeByForce(fw2)).toBe('removed');
 });

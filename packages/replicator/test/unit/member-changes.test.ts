@@ -155,6 +155,7 @@ it('the active node of a pair is removed by force while its connection still loo
   const fw2 = cluster.node('fw2');
   const status = fw2.status();
   vi.spyOn(fw2, 'status').mockReturnValue({ ...status, quorum: false, leader: null });
+  fw2.setVrrp('MASTER');
   fw2.changeMembers = async (change) => void fw2.memberChanges.push(change);
   const change = { kind: 'remove', id: 'fw1', force: true } as const;
   const removed = adminOf(fw2).changeMembers(change);

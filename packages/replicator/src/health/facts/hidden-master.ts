@@ -6,6 +6,12 @@ import { isSilent } from './quorum.ts';
 /** With one of these, the VRRP state that this node knows may be stale. */
 const staleStateCodes = ['keepalived-stopped', 'keepalived-hung', 'fifo-unused'];
 
+/** Whether this node's keepalived is known to be BACKUP for a group. @param own This node's report. */
+export function isBackup(local: GroupStatus['local'], own: Report | null | undefined): boolean {
+  const isStale = own?.problems.some(({ code }) => staleStateCodes.includes(code));
+  return local?.vrrp?.state === 'BACKUP' && !isStale;
+}
+
 /**
  * keepalived stays BACKUP only while it receives the adverts of a MASTER. If no reachable firewall is MASTER, a lost one must be.
  * That is wrong for three adverts after a MASTER has died, so every text that uses it says "while keepalived stays BACKUP".
@@ -17,8 +23,7 @@ export function hiddenMastersOf(
   { node, members }: BareStatus,
   reports: ReadonlyMap<string, Report>,
 ): string[] {
-  const isStale = reports.get(node)?.problems.some(({ code }) => staleStateCodes.includes(code));
-  if (local?.vrrp?.state !== 'BACKUP' || isStale) return [];
+  if (!isBackup(local, reports.get(node))) return [];
   const others = members.filter(({ id, witness }) => id !== node && !witness);
   const lost = others.filter((it) => !it.reachable || isSilent(it));
   const hasMaster = others.some((it) => !lost.includes(it) && it.vrrp?.[name] === 'MASTER');

@@ -1,6 +1,7 @@
 import { ConfigChangeInProgressError, LearnerNotLevelError, NotLeaderError } from 'raft-ts';
 import { behindOf } from '../../cluster/join-progress.ts';
 import { RefusalError } from '../../errors.ts';
+import { isBackup } from '../../health/facts/hidden-master.ts';
 import { partnerOf } from '../../health/facts/pair.ts';
 import { isWitness } from '../../log/cluster-state.ts';
 import type { MemberChange } from '../../ports.ts';
@@ -8,7 +9,7 @@ import { policyOf } from '../../role/modes/policies.ts';
 import { pause, until } from '../../tasks.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import { requireQuorum } from '../member/quorum.ts';
-import type { HealthSources } from '../status/status-board.ts';
+import type { HealthSources, StatusBoard } from '../status/status-board.ts';
 import { addressProblem, isSameEndpoint } from './member-address.ts';
 import type { SwitchoverOptions } from './switchover.ts';
 
@@ -24,9 +25,16 @@ const leaveTopic = 'leave';
 export class MemberChanges {
   readonly #options: SwitchoverOptions;
   readonly #node: AdministeredNode;
+  readonly #board: StatusBoard;
   readonly #sources: HealthSources | undefined;
 
-  constructor(options: SwitchoverOptions, node: AdministeredNode, sources?: HealthSources) {
+  constructor(
+    options: SwitchoverOptions,
+    node: AdministeredNode,
+    board: StatusBoard,
+    sources?: HealthSources,
+  ) {
+    this.#board = board;
     this.#sources = sources;
     this.#options = options;
     this.#node = node;
@@ -115,10 +123,31 @@ export class MemberChanges {
           )
         : refusal;
     if (!force) throw refuse(`If ${id} is lost permanently, add --force`);
+    await this.#requireNoOtherMaster(id);
     await consensus.changeMembers(change).catch(({ message }: Error) => {
       throw new RefusalError('member-change-failed', message);
     });
     this.#node.events.noteAction({ kind: 'forced-removal', atMs: Date.now(), member: id });
+  }
+
+  /**
+   * A partner that sends VRRP adverts is not lost, and its removal would split the pair permanently. keepalived stays BACKUP for
+   * three adverts after a MASTER has died, so that time is waited for.
+   */
+  async #requireNoOtherMaster(partner: string): Promise<void> {
+    const { options, dependencies, parts } = this.#node;
+    const { vrrpMode, transferTimeoutMs: timeoutMs } = this.#options;
+    const isBackupHere = (): boolean => {
+      const locals = [...this.#node.kernelSide(vrrpMode).locals.values()];
+      return locals.some((it) => isBackup(it, this.#board.reportOf(options.node)));
+    };
+    const hasQuorum = (): boolean => parts.consensus.status().quorum;
+    await until(dependencies.clock, () => hasQuorum() || !isBackupHere(), { timeoutMs });
+    if (!hasQuorum() && !isBackupHere()) return;
+    const message = hasQuorum()
+      ? `${partner} is reachable again, and was not removed`
+      : `${options.node} is BACKUP, so ${partner} may still have the VIPs. Repair the member link. If ${partner} must be removed, first stop keepalived there, or disconnect that machine`;
+    throw new RefusalError('member-change-failed', message);
   }
 
   #requirePossible(change: MemberChange): void {
