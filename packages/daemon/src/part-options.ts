@@ -35,6 +35,7 @@ import type {
 import { GATHER_MS_DEFAULT, replicatedProtocols } from './config/capture-options.ts';
 import { parsePrefix } from './config/ip.ts';
 import type { DaemonConfig } from './config/options.ts';
+import { peersName } from './config/state-names.ts';
 import { ADVERT_INTERVAL_MS_DEFAULT, type GroupSelector } from './config/vrrp-options.ts';
 import type { NetlinkKernelOptions } from './data-thread/kernel-options.ts';
 import type { KernelTimeouts } from './kernel/kernel-timeouts.ts';
@@ -122,7 +123,7 @@ export function transportOptions(config: DaemonConfig): TcpTransportOptions {
     insecure: config.peers.insecure,
     tls: config.peers.tls,
     optionsDigest: optionsDigest(config),
-    peersFile: `${config.node.dataDir}/peers.json`,
+    peersFile: `${config.node.dataDir}/${peersName}`,
   };
 }
 

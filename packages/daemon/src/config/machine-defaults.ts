@@ -7,7 +7,7 @@ import { fileFault } from './fault.ts';
 import { isMapping, textOf } from './field.ts';
 import { canonicalIp, isLoopback, splitZone } from './ip.ts';
 import { parseEndpoint } from './net-fields.ts';
-import { localKeysName, logName } from './state-names.ts';
+import { localKeysName, logName, peersName } from './state-names.ts';
 import { decodeText } from './text-file.ts';
 import { readYaml } from './yaml-document.ts';
 
@@ -19,9 +19,18 @@ const localBytesMax = 1 << 16;
 /** The only keys that count in local.yaml. raftwalld's user can write that file, and root reads it. */
 const localKeys = ['node.id', 'node.join', 'node.blockConntrackdPorts', 'kernel.apply'];
 
-/** A node has a Raft log from its first start as a member on. */
+/**
+ * A node has a Raft log from its join or formation on. The directory is empty until the log is first opened, which is before the
+ * node writes its peers file. So an empty one beside that file has lost the log.
+ */
 export function hasRaftLog(dataDir: string): boolean {
-  return existsSync(join(dataDir, logName));
+  if (!existsSync(join(dataDir, logName))) return false;
+  return wasLogOpened(dataDir) || !existsSync(join(dataDir, peersName));
+}
+
+/** The vote file is the first file of a Raft log. */
+export function wasLogOpened(dataDir: string): boolean {
+  return existsSync(join(dataDir, logName, 'vote'));
 }
 
 /**

@@ -13,6 +13,7 @@ export const joinMarkerName = 'joining';
 export const liveMarkerName = 'live';
 export const localKeysName = 'local.yaml';
 export const logName = 'log';
+export const peersName = 'peers.json';
 
 /** The second file, which repairs damage to the first. */
 export function copyOf(file: string): string {
@@ -32,7 +33,7 @@ export const stateNames: readonly string[] = [
   logName,
   'table',
   'snapshots',
-  'peers.json',
+  peersName,
   settingsCopyName,
   setPositionsName,
   ...sideFileNames,

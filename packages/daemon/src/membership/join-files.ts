@@ -1,12 +1,15 @@
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { DaemonConfig } from '../config/options.ts';
+import { logName } from '../config/state-names.ts';
 import { ownAddresses, pkiOptions } from '../pki/credentials.ts';
 import { issueNode } from '../setup/certificates.ts';
 import { type ClusterSettings, settingsFile } from '../setup/cluster-settings.ts';
 import type { Exchanges } from '../setup/exchange.ts';
 import { localKeysFile, localKeysOf, localKeysText } from '../setup/local-keys.ts';
-import { replaceFile } from '../setup/replace-file.ts';
+import { replaceFile, syncDirectory } from '../setup/replace-file.ts';
 
-/** Replaces the CA that `raftwall up` has created. After a crash before its first start as a member, the node is admitted again. */
+/** Replaces the CA that `raftwall up` has created. After a crash before `storeMembership`, the node is admitted again. */
 export async function storeJoin(
   config: DaemonConfig,
   { ca, caKey, apiTokens, settings }: Exchanges['admit'][1],
@@ -23,6 +26,15 @@ export async function storeJoin(
   const isTrial = !witness && settings.sections.kernel?.['apply'] === false;
   const keys = { ...localKeysOf(config), hasJoined: true, isTrial };
   await replaceFile(localKeysFile(dataDir), localKeysText(keys));
+}
+
+/**
+ * The one step that turns a blank node into a member: it creates the directory of the Raft log. That precedes all other data of a
+ * member, so data without a log always means that the log was lost.
+ */
+export async function storeMembership({ node }: DaemonConfig): Promise<void> {
+  await mkdir(join(node.dataDir, logName), { mode: 0o700 });
+  await syncDirectory(node.dataDir);
 }
 
 /** A replacement has its own keepalived.conf, and gets its own rank. */

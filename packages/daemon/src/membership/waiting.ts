@@ -9,7 +9,7 @@ import { NO_CLUSTER_YET } from '@raftwall/admin-api/client';
 import { readConfigFile } from '../config/config-file.ts';
 import { fileFault } from '../config/fault.ts';
 import type { DaemonConfig } from '../config/options.ts';
-import { memberStateNames } from '../config/state-names.ts';
+import { logName, memberStateNames } from '../config/state-names.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
 import { ask, type BlankNode } from '../setup/exchange.ts';
@@ -25,7 +25,7 @@ import { localKeysFile } from '../setup/local-keys.ts';
 import { readSecretKey } from '../setup/secret.ts';
 import { openBlankPort } from './blank-port.ts';
 import { otherOwnerOf } from './duplicate-address.ts';
-import { storeJoin } from './join-files.ts';
+import { storeJoin, storeMembership } from './join-files.ts';
 
 export interface WaitingDependencies {
   readonly logger: Pick<Logger, 'info' | 'warn'>;
@@ -88,7 +88,10 @@ export class Waiting {
       if (stop.aborted) break;
       // A file with an error, as during an edit, is no change.
       if (!isDeepStrictEqual(await this.#read().catch(() => blank), blank)) return false;
-      if (await this.#follow(course, blank, own)) break;
+      if (await this.#follow(course, blank, own)) {
+        await storeMembership(blank.config);
+        break;
+      }
       await sleep(roundMs, undefined, { signal: stop }).catch(() => undefined);
     }
     return true;
@@ -138,7 +141,8 @@ export class Waiting {
   async #read(): Promise<Blank> {
     const { config } = await readConfigFile(this.#file);
     const { dataDir } = config.node;
-    const left = memberStateNames.map((name) => join(dataDir, name)).find(existsSync);
+    const others = memberStateNames.filter((name) => name !== logName);
+    const left = others.map((name) => join(dataDir, name)).find(existsSync);
     if (left !== undefined)
       throw fileFault(
         `is for a node that has ${left}, but no Raft log. Run raftwall reset --yes, and then raftwall up`,

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import {
@@ -11,36 +11,14 @@ import {
   kill,
   log,
   path,
-  RAFTWALL,
   spawnInside,
   start,
   wait,
 } from './loopback-nodes.ts';
+import { describe, ids, refused, up } from './loopback-up.ts';
 
 const RELAY = join(import.meta.dirname, '../support/relay.mjs');
 const [secret, newSecret] = [0, 1].map(() => randomBytes(32).toString('hex'));
-
-/** @param hosts The last byte of the address, by node. */
-function describe(n: number, text: string, hosts: Record<number, number>): void {
-  const members = Object.entries(hosts).map(([id, host]) => ({
-    id: `fw${id}`,
-    address: `127.0.0.${host}`,
-  }));
-  const file = {
-    cluster: { name: 'edge', members },
-    node: { id: `fw${n}` },
-    peers: { secretFile: '/etc/raftwall/secret' },
-    api: { listen: `127.0.0.${n}` },
-  };
-  mkdirSync(path(n, 'etc/raftwall'), { recursive: true });
-  writeFileSync(path(n, 'etc/raftwall/raftwall.yaml'), JSON.stringify(file));
-  writeFileSync(path(n, 'etc/raftwall/secret'), text, { mode: 0o600 });
-}
-
-const up = (n: number, ...more: readonly string[]) =>
-  inside([RAFTWALL, 'up', '--root', path(n), '--yes', '--json', ...more]);
-const ids = async (n: number) => (await client(n).members()).map(({ id }) => id).toSorted();
-const refused = { status: 1, stderr: expect.stringContaining('the secret was refused') };
 
 async function relayToFirst(mode: string) {
   const capture = join(directory, mode);

@@ -12,6 +12,7 @@ import {
 import type { NodeStatus, Problem } from '@raftwall/replicator';
 import { withMasterVips } from '../../config/declared-vips.ts';
 import { unitOf } from '../../config/keepalived-unit.ts';
+import { wasLogOpened } from '../../config/machine-defaults.ts';
 import type { DaemonConfig } from '../../config/options.ts';
 import { joinMarkerName } from '../../config/state-names.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
@@ -57,7 +58,7 @@ export class JoinGate {
   async start(addresses: readonly string[], conf: KeepalivedConf | null = null): Promise<void> {
     const { node, cluster, kernel } = withMasterVips(this.#config, conf);
     // A firewall in a trial already has its place in VRRP, and `trial report` shows the differences.
-    const isNew = node.join && kernel.apply && !existsSync(join(node.dataDir, 'log'));
+    const isNew = node.join && kernel.apply && !wasLogOpened(node.dataDir);
     const carries = cluster.virtualAddresses.some((it) => addresses.includes(it));
     if (isNew && !carries)
       await replaceFile(this.#marker, 'This firewall takes no traffic until its checks pass.\n');
