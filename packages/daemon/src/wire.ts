@@ -197,7 +197,7 @@ class WiredNode implements RunningNode {
 
   async reload(config: DaemonConfig = this.#running.file): Promise<void> {
     await this.#operator?.api?.reloadTokens(config.api.tokensFile);
-    await this.#operator?.enrollment?.reloadSecret();
+    await this.#operator?.enrollment?.reload();
     const before = this.#config;
     try {
       await this.#listenAs(config);

@@ -15,6 +15,7 @@ import {
   localKeysOf,
   localKeysText,
   newSecretMarker,
+  RetiredSecretError,
   WrongSecretError,
 } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
@@ -124,6 +125,10 @@ async function secretNotes({ config, key, isKeyNew }: Site): Promise<readonly st
   const answer = await ask(contact, 'hello', { id, address: listen.text }).catch(
     (it: unknown) => it,
   );
+  if (answer instanceof RetiredSecretError)
+    return [
+      `The secret is from before the CA was replaced, so no firewall can join with it. Put a new one into ${config.peers.secretFile} on every member, and run raftwall up there.`,
+    ];
   if (!(answer instanceof WrongSecretError)) return [];
   return [
     `The secret was replaced on another member. Copy the new one to ${config.peers.secretFile}, and run raftwall up again.`,

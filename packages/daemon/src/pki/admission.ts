@@ -74,8 +74,9 @@ export class Admission {
     const { logger } = this.#context;
     const { token, id, address, receipt } = request;
     return this.#inTurn(async () => {
-      await this.#check(request, ip);
+      // In this order, a CA that is replaced meanwhile fails the check.
       const secrets = await this.#secrets();
+      await this.#check(request, ip);
       await this.#tokens.use(token, id, receipt);
       try {
         await this.#remove(id);
@@ -103,14 +104,22 @@ export class Admission {
     };
   }
 
-  /** Adds a node that has proved `key`. It takes the place of a lost member with its id. */
-  admit(request: Exchanges['admit'][0], key: Buffer, ip: string): Promise<Exchanges['admit'][1]> {
+  /**
+   * Adds a node that has the secret. It takes the place of a lost member with its id.
+   * @param requireSecret Returns the key that the node has proved, or throws if that is no longer valid.
+   */
+  admit(
+    request: Exchanges['admit'][0],
+    requireSecret: () => Promise<Buffer>,
+    ip: string,
+  ): Promise<Exchanges['admit'][1]> {
     const { node, logger } = this.#context;
     const { id, address, isOnlyMember } = request;
     return this.#inTurn(async () => {
       requireValid(request);
-      await this.#requireBlankAtAddress(request, key);
+      // In this order, a CA that is replaced meanwhile fails the check.
       const secrets = await this.#secrets();
+      await this.#requireBlankAtAddress(request, await requireSecret());
       const status = node.status();
       const facts = { isOnlyMember, uptimeMs: performance.now() - this.#startedMs };
       const refusal = this.#conflictOf(id, address) ?? replacementObstacle(status, id, facts);

@@ -39,18 +39,27 @@ export class ApiTokens {
 
   /** @throws {TokenExistsError} If the name is in use, unless `replace` is set. */
   async create(name: string, role: string, replace: boolean, by?: TokenCreator): Promise<ApiToken> {
-    const { sync, store, apiFile } = this.#parts;
+    const { sync, store, apiFile, bindings } = this.#parts;
     const caFile = this.#context.files.ca;
     const ca = await readFile(caFile, 'utf8');
     const hasQuorum = await sync.tryCatchUp();
+    await apiFile.checkCa();
     if (by?.hash !== undefined && !(hasQuorum && apiFile.adminIds().includes(idOf(by.hash)))) {
       throw new SetupRefusal(`The token ${by.name} was revoked, or this node has lost its quorum.`);
     }
     if (!this.has(name) && apiFile.list().length >= tokenRecordsMax) {
       throw new SetupRefusal(`There are ${tokenRecordsMax} API tokens already. Revoke one first.`);
     }
+    if (role === 'admin' && bindings.pin === null) {
+      const { caKey } = this.#context.files;
+      throw new SetupRefusal(`${caKey} is unusable. Copy it from another member.`);
+    }
     const token = randomBytes(32).toString('hex');
-    const details = { entry: `${role} sha256:${hashOf(token)}`, createdBy: by?.name ?? null };
+    const details = {
+      entry: `${role} sha256:${hashOf(token)}`,
+      createdBy: by?.name ?? null,
+      ...(bindings.pin !== null && { caPin: bindings.pin }),
+    };
     const newest = store.newest('api', name, details);
     const record = replace ? newest : await this.#addNew(newest, hasQuorum);
     return { name, role, token, caFile, ca, members: await this.#spread(record, hasQuorum) };

@@ -47,23 +47,30 @@ export class Enrollment implements TokenPort {
     this.#joinTokens = new JoinTokens(context, this.#parts);
     this.#admission = new Admission(context, this.#joinTokens, this.#parts.apiFile);
     this.#apiTokens = new ApiTokens(context, this.#parts);
-    this.#secret = new ClusterSecret(context, this.#parts.store);
+    this.#secret = new ClusterSecret(context, this.#parts);
     this.#refusals = new LimitedLog('refused secrets', context.logger);
   }
 
   /** Reads the stored tokens. Call it first. */
   async open(): Promise<void> {
-    const { store, apiFile } = this.#parts;
+    const { store, apiFile, bindings } = this.#parts;
     await store.load();
+    await bindings.read();
     await apiFile.update(true);
     await importJoinTokens(this.#context.config().node, store, apiFile.adminIds());
-    await this.reloadSecret();
+    await this.reload();
   }
 
-  /** Ends the old secret on all members, if `raftwall up` has stored a new one. */
-  async reloadSecret(): Promise<void> {
-    await this.#secret.recordChange();
+  /** Reads the CA's key and the secret again. A new secret from `raftwall up` ends the old one on all members. */
+  async reload(): Promise<void> {
+    await this.checkCa();
+    await this.#secret.record();
     this.poll();
+  }
+
+  /** Ends the admin tokens of an earlier CA, if the CA's key has changed. Never rejects. */
+  checkCa(): Promise<void> {
+    return this.#parts.apiFile.checkCa();
   }
 
   /** Exchanges changed tokens with the log. */
@@ -154,19 +161,24 @@ export class Enrollment implements TokenPort {
   async #answerBySecret(received: Received, ip: string): Promise<unknown> {
     const { kind, request, text } = received;
     const claim = { id: text('id'), address: text('address') };
-    try {
-      received.requireKey(await this.#secret.key());
-    } catch (error) {
-      const audit = { ip, id: claim.id.slice(0, 63) };
-      this.#refusals.write('warn', ip, { audit }, `Refused a join: ${messageOf(error)}`);
-      throw error;
-    }
+    const requireSecret = async (): Promise<Buffer> => {
+      try {
+        const key = await this.#secret.key();
+        received.requireKey(key);
+        await this.#secret.requirePresentCa(key);
+        return key;
+      } catch (error) {
+        const audit = { ip, id: claim.id.slice(0, 63) };
+        this.#refusals.write('warn', ip, { audit }, `Refused a join: ${messageOf(error)}`);
+        throw error;
+      }
+    };
+    await requireSecret();
     if (kind === 'hello') return await this.#admission.hello(claim);
     // This member may have been down when the secret was changed.
     if (this.#context.node.status().quorum) await this.#parts.sync.catchUp('It will try again.');
-    const key = await this.#secret.key();
     const facts = { runId: text('runId'), isOnlyMember: request.isOnlyMember === true };
-    return await this.#admission.admit({ ...claim, ...facts }, key, ip);
+    return await this.#admission.admit({ ...claim, ...facts }, requireSecret, ip);
   }
 
   #requireMember(socket: TLSSocket): void {

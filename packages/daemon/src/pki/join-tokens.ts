@@ -93,6 +93,7 @@ export class JoinTokens {
     if (store.records.get('join', idOf(hash)) === undefined) return wrong;
     await sync.catchUp('Try again when raftwall status shows a quorum.');
     const caPin = await this.#caPin();
+    await apiFile.checkCa();
     const details = this.#find(token);
     if (details === null) return 'The token was revoked.';
     if (details.hash !== hash || details.issuer !== this.#node) return wrong;

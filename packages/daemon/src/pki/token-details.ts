@@ -1,11 +1,13 @@
 import { isTokenRecord, type TokenRecord } from '@raftwall/replicator';
-import { idOf } from '../setup/join-token.ts';
+import { hashOf, idOf } from '../setup/join-token.ts';
 
 /** `TokenRecord.details` of an API token, which is JSON. */
 export interface ApiDetails {
   /** `ROLE sha256:HEX`, as in the tokens file. */
   readonly entry: string;
   readonly createdBy: string | null;
+  /** The CA of the member that created it. Absent until release 0.6.0. */
+  readonly caPin?: string;
 }
 
 /** `TokenRecord.details` of a join token. A field is null where release 0.2.0 did not record it. */
@@ -22,12 +24,29 @@ export interface JoinDetails {
   readonly creators: readonly string[];
   /** Only in the one record that names the cluster's present secret. */
   readonly secretId?: string;
+  /** Only in the records of `CaBindings`: the credential that belongs to the CA `caPin`. */
+  readonly credential?: string;
   readonly use: {
     readonly id: string;
     readonly receiptHash: string;
     /** Index of the entry that added the node; absent until it is known. */
     readonly joinedAt?: number | null;
   } | null;
+}
+
+/** A record that is no token has the form of an expired join token, so that members of earlier releases keep it and never accept it. */
+export function expiredToken(subject: string): JoinDetails {
+  return {
+    hash: hashOf(subject),
+    createdAtMs: 0,
+    expiresAtMs: 0,
+    issuer: '',
+    issuerJoinedAt: null,
+    caPin: null,
+    createdBy: null,
+    creators: [],
+    use: null,
+  };
 }
 
 /** Null if the token is unknown or revoked. */

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { tokenRecordsName } from '../config/state-names.ts';
 import { ApiTokenFile } from './api-token-file.ts';
+import { CaBindings } from './ca-bindings.ts';
 import type { EnrollmentContext } from './context.ts';
 import { TokenStore } from './token-store.ts';
 import { TokenSync } from './token-sync.ts';
@@ -10,6 +11,7 @@ export interface TokenParts {
   readonly store: TokenStore;
   readonly sync: TokenSync;
   readonly apiFile: ApiTokenFile;
+  readonly bindings: CaBindings;
 }
 
 export function newTokenParts(context: EnrollmentContext): TokenParts {
@@ -17,6 +19,7 @@ export function newTokenParts(context: EnrollmentContext): TokenParts {
     { file: join(context.config().node.dataDir, tokenRecordsName) },
     { onChange: () => apiFile.update(), warn: (message) => context.logger.warn(message) },
   );
-  const apiFile = new ApiTokenFile(context, store.records);
-  return { store, apiFile, sync: new TokenSync(context, store) };
+  const bindings = new CaBindings(context, store);
+  const apiFile = new ApiTokenFile(context, store.records, bindings);
+  return { store, apiFile, bindings, sync: new TokenSync(context, store) };
 }

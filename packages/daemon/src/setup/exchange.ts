@@ -114,8 +114,17 @@ export class SetupRefusal extends Error {
 
 /** Thrown when the other end has not proved that it has the same secret. */
 export class WrongSecretError extends Error {
-  override readonly name = 'WrongSecretError';
+  override readonly name: string = 'WrongSecretError';
   readonly code = 'wrong-secret';
+}
+
+/** Thrown when both ends have the same secret, but it belongs to an earlier CA. */
+export class RetiredSecretError extends WrongSecretError {
+  override readonly name = 'RetiredSecretError';
+
+  constructor() {
+    super('the secret is from before the CA was replaced, so the cluster needs a new secret');
+  }
 }
 
 /** A member, and how to authenticate it. */
@@ -155,7 +164,8 @@ export async function ask<Kind extends keyof Exchanges>(
   try {
     const reply = JSON.parse(await readLine(socket, answerBytesMax));
     if (key && !isSameProof(reply.proof, expected)) throw unproven(reply);
-    const { answer, refusal } = reply;
+    const { answer, refusal, isRetiredSecret } = reply;
+    if (isRetiredSecret) throw new RetiredSecretError();
     if (typeof refusal === 'string') throw new SetupRefusal(refusal);
     return answer;
   } finally {
@@ -207,6 +217,7 @@ export async function serveRequest(
     .catch((error: unknown) => ({
       refusal: messageOf(error),
       ...(error instanceof WrongSecretError && { isWrongSecret: true }),
+      ...(error instanceof RetiredSecretError && { isRetiredSecret: true }),
     }));
   if (socket.destroyed) return;
   socket.end(`${JSON.stringify({ ...reply, proof: ownProof })}\n`, () => socket.destroy());

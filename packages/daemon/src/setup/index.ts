@@ -37,6 +37,7 @@ export {
   type ClusterSecrets,
   type Contact,
   type Offer,
+  RetiredSecretError,
   SetupRefusal,
   WrongSecretError,
 } from './exchange.ts';

@@ -42,6 +42,7 @@ export async function openTransport(
   const { tls } = wiring.config().peers;
   if (tls !== null) {
     await wiring.certificates.add('the members', [tls.ca, tls.cert, tls.key], async () => {
+      await operator.enrollment?.checkCa();
       await checkOwner(tls.cert, wiring.config().node.id);
       tcp.reloadTls();
     });
