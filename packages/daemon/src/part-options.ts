@@ -188,19 +188,19 @@ export function replicatorOptions(
     room: { ...roomDefaults, entriesMax: config.kernel.maxEntries },
     hooks: hooksDefaults,
     reconciler: { ...reconcilerDefaults, activeIntervalMs: activeIntervalMs(timeouts) },
-    activity: activityOptions(config),
     readiness: readinessDefaults,
     checks: checksDefaults,
   };
 }
 
-/** Those that the cluster settings can change. */
+/** Those that the cluster settings or keepalived.conf can change. */
 export function liveOptions(
   config: DaemonConfig,
-): Pick<ReplicatorOptions, 'domain' | 'capture' | 'replication' | 'groups'> {
+): Pick<ReplicatorOptions, 'domain' | 'capture' | 'replication' | 'groups' | 'activity'> {
   const { cluster, capture } = config;
   return {
     groups: groupOptions(config),
+    activity: activityOptions(config),
     domain: {
       ...filterOptions(config),
       virtualAddresses: cluster.virtualAddresses,
@@ -303,9 +303,14 @@ function takeoverMsOf({ vrrp }: DaemonConfig): number {
   return Math.min(4 * advertIntervalMs + 1_000, takeoverMsMax);
 }
 
-export function adminOptions(config: DaemonConfig): AdminOptions {
-  const transferTimeoutMs = Math.max(transferTimeoutMsMin, 2 * takeoverMsOf(config));
-  return { vrrpMode: config.vrrp?.mode ?? null, transferTimeoutMs };
+/** @param config Is asked at each move, because the advert interval can change. */
+export function adminOptions(config: () => DaemonConfig): AdminOptions {
+  return {
+    vrrpMode: config().vrrp?.mode ?? null,
+    get transferTimeoutMs(): number {
+      return Math.max(transferTimeoutMsMin, 2 * takeoverMsOf(config()));
+    },
+  };
 }
 
 export function adminApiOptions(

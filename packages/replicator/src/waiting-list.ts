@@ -1,9 +1,11 @@
 import type { Clock } from './ports.ts';
 import { Alarm } from './tasks.ts';
 
-/** Items that wait for a fixed time under a name, unless they are deleted first. Beyond `sizeMax` the oldest is due at once. */
+/** Items that wait for the same time under a name, unless they are deleted first. Beyond `sizeMax` the oldest is due at once. */
 export class WaitingList<Item> {
-  readonly #limits: { readonly waitMs: number; readonly sizeMax: number };
+  /** A change applies to the items that are added afterwards. None is due before an older one. */
+  waitMs: number;
+  readonly #sizeMax: number;
   readonly #clock: Clock;
   readonly #onDue: (item: Item) => void;
   readonly #alarm: Alarm;
@@ -11,7 +13,8 @@ export class WaitingList<Item> {
   readonly #items = new Map<string, { readonly item: Item; readonly dueMs: number }>();
 
   constructor(waitMs: number, sizeMax: number, clock: Clock, onDue = (_: Item): void => {}) {
-    this.#limits = { waitMs, sizeMax };
+    this.waitMs = waitMs;
+    this.#sizeMax = sizeMax;
     this.#clock = clock;
     this.#onDue = onDue;
     this.#alarm = new Alarm(clock, () => this.#releaseDue());
@@ -26,10 +29,10 @@ export class WaitingList<Item> {
   }
 
   add(name: string, item: Item): void {
-    const dueMs = this.#clock.nowMs() + this.#limits.waitMs;
+    const dueMs = this.#clock.nowMs() + this.waitMs;
     this.delete(name);
     this.#items.set(name, { item, dueMs });
-    if (this.size > this.#limits.sizeMax) this.release(this.#items.keys().next().value!);
+    if (this.size > this.#sizeMax) this.release(this.#items.keys().next().value!);
     this.#alarm.set(dueMs);
   }
 

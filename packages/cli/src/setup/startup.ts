@@ -119,7 +119,7 @@ export async function isReloadDue(config: DaemonConfig): Promise<boolean> {
 export async function settle(config: DaemonConfig): Promise<void> {
   const passing =
     /^(no-active-node|no-standby|not-ready|keepalived-stopped|fifo-unused|track-file-unused)$/;
-  const deadlineMs = performance.now() + 4 * (config.vrrp?.advertIntervalMs ?? 0) + 4_000;
+  const deadlineMs = performance.now() + 4 * (config.vrrp?.advertIntervalMs ?? 1_000) + 4_000;
   while (performance.now() < deadlineMs) {
     const status = await clientOf(config)
       .status()

@@ -384,13 +384,12 @@ describe('doctor', () => {
       /with nopreempt a weight cannot move the VIPs/,
     ],
     [
-      'rare adverts that raftwalld does not know of',
+      'U5 nothing about rare adverts, which raftwalld reads from keepalived.conf',
       {
         keepalived: (text) => text.replaceAll('advert_int 0.3', 'advert_int 3'),
         config: edit(', advertIntervalMs: 300', ''),
       },
-      ['warning keepalived.advert-interval', 'warning keepalived.destroy-hold'],
-      /not set, advert_int 3000 ms/,
+      [],
     ],
     [
       'nobody who looks at the age of the track file',
@@ -416,14 +415,14 @@ describe('doctor', () => {
       /is not below keepalived's master-down interval/,
     ],
     [
-      'adverts that are not those of the configuration',
+      'nothing about adverts that are not those of the configuration',
       { config: edit('advertIntervalMs: 300', 'advertIntervalMs: 400') },
-      ['warning config.warning', 'warning keepalived.advert-interval'],
+      [],
     ],
     [
       'adverts of several lengths',
       keepalived('advert_int 0.3', 'advert_int 0.31'),
-      ['warning keepalived.advert-interval', 'warning keepalived.advert-interval'],
+      ['warning keepalived.advert-interval'],
     ],
     [
       'a MASTER that yields without a word',
@@ -456,9 +455,9 @@ describe('doctor', () => {
       ['error keepalived.advert-interval', 'error keepalived.advert-interval'],
     ],
     [
-      'a hold that is too short',
+      'nothing about a short deferral, which raftwalld extends',
       { config: edit('destroyHoldMs: 1000', 'destroyHoldMs: 800') },
-      ['warning config.warning', 'warning keepalived.destroy-hold'],
+      [],
     ],
     [
       'an unknown keyword',

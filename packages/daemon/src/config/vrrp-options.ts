@@ -122,7 +122,7 @@ export const vrrpFields = {
     absolutePath(),
   ),
   advertIntervalMs: optional(
-    "keepalived's `advert_int`. It sets the timeout of a planned handover, and is checked against the Raft timers at startup.",
+    '`advert_int` of a generated keepalived.conf. raftwalld derives its timers from the `advert_int` of the running keepalived, or from this key if it is longer or keepalived.conf cannot be read.',
     integer(10, 40_950_000, 'milliseconds'),
   ),
   fastFailover: optional(

@@ -153,21 +153,10 @@ function timingWarning(timing: TimingProfile, advertIntervalMs: number): ConfigW
   };
 }
 
-function timerWarnings({ cluster, vrrp, capture }: DaemonConfig): ConfigWarning[] {
-  if (vrrp === null) return [];
-  const warnings: ConfigWarning[] = [];
+function timerWarnings({ cluster, vrrp }: DaemonConfig): ConfigWarning[] {
+  if (vrrp === null || vrrp.mode === 'follow') return [];
   const misfit = timingWarning(cluster.timing, vrrp.advertIntervalMs ?? ADVERT_INTERVAL_MS_DEFAULT);
-  if (misfit !== null && vrrp.mode !== 'follow') warnings.push(misfit);
-  const heldMs = capture.destroyHoldMs;
-  const adverts = 3 * (vrrp.advertIntervalMs ?? 0);
-  if (heldMs < adverts) {
-    warnings.push({
-      found: `capture.destroyHoldMs is ${heldMs}, less than three VRRP advert intervals`,
-      meaning: `${adverts} ms is used instead`,
-      remedy: 'raise it to that',
-    });
-  }
-  return warnings;
+  return misfit === null ? [] : [misfit];
 }
 
 function fileWarnings({ vrrp }: DaemonConfig): ConfigWarning[] {

@@ -3,6 +3,7 @@ import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import { deleteTable } from '@raftwall/netlink';
 import { STEERING_FAMILIES, STEERING_TABLE } from '@raftwall/netlink/constants';
 import { prepareRules, type Replicator } from '@raftwall/replicator';
+import { withDeclaredInterval } from '../config/declared-interval.ts';
 import { withDeclaredVips } from '../config/declared-vips.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import type { Host } from '../host/host.ts';
@@ -53,15 +54,12 @@ export class HostSettings {
     await host.queueKeeper.removeUnused();
   }
 
-  /** keepalived.conf may have other VIPs now. */
+  /** keepalived.conf may have other VIPs, or another advert interval, now. */
   poll(): void {
     const { config, conf } = this.#applied;
     const newest = this.#host.vrrp.lastConf();
     if (newest === conf) return;
-    const isSame = isDeepStrictEqual(
-      withDeclaredVips(config, conf),
-      withDeclaredVips(config, newest),
-    );
+    const isSame = isDeepStrictEqual(withDeclared(config, conf), withDeclared(config, newest));
     if (isSame) this.#applied = { config, conf: newest };
     else this.#reconfigure(config);
   }
@@ -69,9 +67,9 @@ export class HostSettings {
   #reconfigure(config: DaemonConfig): void {
     const { vrrp, steering } = this.#host;
     this.#applied = { config, conf: vrrp.lastConf() };
-    const withVips = withDeclaredVips(config, vrrp.lastConf());
-    if (steering !== null) steering.config = withVips;
-    this.#replicator.reconfigure(liveOptions(withVips));
+    const whole = withDeclared(config, vrrp.lastConf());
+    if (steering !== null) steering.config = whole;
+    this.#replicator.reconfigure(liveOptions(whole));
   }
 
   #openSteering(config: DaemonConfig): Promise<HostSteering | null> {
@@ -121,4 +119,8 @@ export class HostSettings {
       .filter((vip) => isKept(vip) === false)
       .map((vip) => `${vip} is not in keepalived.conf yet. Add it there, and reload keepalived`);
   }
+}
+
+function withDeclared(config: DaemonConfig, conf: KeepalivedConf | null): DaemonConfig {
+  return withDeclaredInterval(withDeclaredVips(config, conf), conf);
 }

@@ -1,5 +1,6 @@
 import { errnoName, kernelIncarnation } from '@raftwall/netlink';
 import { type LocalDisk, Replicator, ReplicatorCounters, Witness } from '@raftwall/replicator';
+import { withDeclaredInterval } from '../config/declared-interval.ts';
 import { withDeclaredVips } from '../config/declared-vips.ts';
 import type { MemberComparison } from '../health/compare/member-comparison.ts';
 import { readFirewallFacts, readWitnessFacts } from '../health/members/host-facts.ts';
@@ -39,8 +40,9 @@ export function makeReplicator(
   disk: LocalDisk,
   later: LaterParts,
 ): Replicator {
+  const conf = host.vrrp.lastConf();
   const options = replicatorOptions(
-    withDeclaredVips(wiring.config(), host.vrrp.lastConf()),
+    withDeclaredInterval(withDeclaredVips(wiring.config(), conf), conf),
     host.kernel.timeouts(),
     kernelIncarnation(),
     VERSION,

@@ -10,6 +10,7 @@ import {
   TrafficJudge,
 } from '@raftwall/replicator';
 import type { TcpTransport } from 'raft-ts';
+import { withDeclaredInterval } from '../config/declared-interval.ts';
 import { withDeclaredVips } from '../config/declared-vips.ts';
 import { readTokensText } from '../config/named-files.ts';
 import { writtenConfig } from '../config/written-config.ts';
@@ -213,7 +214,10 @@ export class OperatorParts {
     stops.push(async () => judge?.stop());
     new RulesEvidence().serve(member.parts.calls, judge);
     rules.serve(member.parts.calls, (event) => timeline.store.add(event));
-    const admin = new Admin(adminOptions(config()), member, probe, () => share.turn('scans'), {
+    const options = adminOptions(() =>
+      withDeclaredInterval(config(), this.#host?.vrrp.lastConf() ?? null),
+    );
+    const admin = new Admin(options, member, probe, () => share.turn('scans'), {
       comparison,
       followsCrash: timeline.runs.followsCrash,
       sharedState: () => ({ ...shared.status, ...joinGate.status }),

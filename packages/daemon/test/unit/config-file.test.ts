@@ -653,14 +653,6 @@ describe('warnings', () => {
     expect(warningsOf(withAdvert('slow', 701))).not.toContain('master-down interval');
   });
 
-  it('K6 a hold shorter than three adverts is warned of', () => {
-    expect(
-      warningsOf((it) => {
-        it.vrrp = { instance: { group: 'G' }, advertIntervalMs: 334 };
-      }),
-    ).toContain('less than three VRRP advert intervals: 1002 ms');
-  });
-
   it('a track file in a volatile directory is warned of', () => {
     expect(
       warningsOf((it) => {

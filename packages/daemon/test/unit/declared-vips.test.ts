@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { readKeepalivedConf } from '@raftwall/keepalived/conf';
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../src/config/config-file.ts';
+import { withDeclaredInterval } from '../../src/config/declared-interval.ts';
 import { withDeclaredVips, withMasterVips } from '../../src/config/declared-vips.ts';
+import { liveOptions } from '../../src/part-options.ts';
 import { keepalivedFile } from '../../src/vrrp/keepalived-file.ts';
 
 const { config } = parseConfig(`
@@ -59,4 +61,15 @@ it('only in a group that lists no VIP do those of keepalived.conf show the MASTE
 
 it('keepalived.conf cannot be generated for a group that lists no VIP', () => {
   expect(() => keepalivedFile(config, {})).toThrow('cluster.virtualAddresses lists no VIP for B');
+});
+
+it('U5 the timers follow the longest advert_int of the traffic groups', () => {
+  const instance = (name, seconds) => `vrrp_instance ${name} {\n  advert_int ${seconds}\n}\n`;
+  const slow = confOf(instance('A', 1) + instance('B', 2) + instance('unrelated', 9));
+  expect(liveOptions(withDeclaredInterval(config, conf)).capture.destroyHoldMs).toBe(3_000);
+  expect(liveOptions(withDeclaredInterval(config, slow))).toMatchObject({
+    capture: { destroyHoldMs: 6_000 },
+    activity: { handoverMs: 9_000, leaveMs: 9_000 },
+  });
+  expect(withDeclaredInterval(config, null)).toBe(config);
 });

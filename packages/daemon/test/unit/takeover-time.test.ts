@@ -19,7 +19,7 @@ vrrp: { instance: { group: G1 }${advert} }
     destroyHoldMs,
     handoverMs,
     leaveMs,
-    transferTimeoutMs: adminOptions(config).transferTimeoutMs,
+    transferTimeoutMs: adminOptions(() => config).transferTimeoutMs,
   };
 }
 

@@ -1,5 +1,5 @@
 import { wholeConf } from '../../../cli/test/support/whole-conf.ts';
-import { CONFIG, KEEPALIVED } from './operator.ts';
+import { KEEPALIVED } from './operator.ts';
 import type { RemedyCase } from './operators.ts';
 
 type Edit = (text: string, ...printed: string[]) => string;
@@ -33,24 +33,6 @@ function updated(check: string, spoil: Edit): RemedyCase {
   return {
     ...edited(check, spoil, /run `(raftwall keepalived-update)`/, (text) => text),
     apply: ({ fw3 }, command) => fw3.type(command),
-  };
-}
-
-/** A key of raftwall.yaml does not fit keepalived.conf. */
-function timer(check: string, key: string, wrong: number): RemedyCase {
-  return {
-    name: `keepalived.${check} with ${key}`,
-    cause: ({ fw3 }) => {
-      fw3.set(`${key}: ${wrong}`);
-      return fw3.finding(`keepalived.${check}`);
-    },
-    remedy: new RegExp(`set (${key}: \\d+)`),
-    apply: (site, line) =>
-      site.onEach(async (firewall) => {
-        const before = firewall.read(CONFIG);
-        firewall.set(line);
-        if (firewall.read(CONFIG) !== before) await firewall.type('systemctl restart raftwalld');
-      }),
   };
 }
 
@@ -94,6 +76,4 @@ export const keepalivedCases: readonly RemedyCase[] = [
   updated('track-file', (it) => weigh(it, 'track_file', '0')),
   updated('liveness', (it) => weigh(it, 'vrrp_script', '-5')),
   updated('liveness', (it) => weigh(it, 'vrrp_script', '-20 reverse')),
-  timer('advert-interval', 'vrrp.advertIntervalMs', 500),
-  timer('destroy-hold', 'capture.destroyHoldMs', 500),
 ];

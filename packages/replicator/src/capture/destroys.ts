@@ -43,6 +43,11 @@ export class Destroys {
     );
   }
 
+  deferFor(destroyHoldMs: number): void {
+    this.lostAddresses.keepFor(stayedDeferrals * destroyHoldMs);
+    this.#deferred.waitMs = destroyHoldMs;
+  }
+
   /** Whether the delete of the row with this key has to wait. */
   isDelayed(probe: FlowKeyProbe): boolean {
     const { table } = this.#context;

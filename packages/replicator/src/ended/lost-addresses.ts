@@ -8,20 +8,22 @@ const addressesMax = 65_536;
 
 /** The addresses that have just left the active node. The kernel destroys masqueraded flows with them, and those may go on through another firewall. */
 export class LostAddresses {
-  readonly #keptMs: number;
   readonly #clock: Clock;
   readonly #addresses: WaitingList<null>;
   #vipLostAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(keptMs: number, clock: Clock) {
-    this.#keptMs = keptMs;
     this.#clock = clock;
     this.#addresses = new WaitingList(keptMs, addressesMax, clock);
   }
 
   /** A VIP of the group is among them, so the traffic may be moving. */
   get hasVip(): boolean {
-    return this.#clock.nowMs() < this.#vipLostAtMs + this.#keptMs;
+    return this.#clock.nowMs() < this.#vipLostAtMs + this.#addresses.waitMs;
+  }
+
+  keepFor(keptMs: number): void {
+    this.#addresses.waitMs = keptMs;
   }
 
   addVip(): void {

@@ -225,8 +225,14 @@ export class Firewall {
     const { dataThread, rules, sync, wake } = this.context;
     const differs = (key: keyof ReplicatorOptions): boolean =>
       !isDeepStrictEqual(this.options[key], options[key]);
+    // The deferral of deletes selects no flows.
+    const { destroyHoldMs } = options.capture;
+    const isOtherFilter = !isDeepStrictEqual(
+      { ...this.options.capture, destroyHoldMs },
+      options.capture,
+    );
     const isWider =
-      differs('domain') || differs('capture') || (differs('replication') && rules.skipsFlows);
+      differs('domain') || isOtherFilter || (differs('replication') && rules.skipsFlows);
     if (isWider || differs('replication')) sync.onRulesChanged();
     this.options = options;
     rules.replace(options.replication ?? replicationDefaults);

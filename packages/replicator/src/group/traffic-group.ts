@@ -280,16 +280,19 @@ export class TrafficGroup {
   }
 
   /** @param isWider flows may be replicated now that were not */
-  reconfigure({ groups, domain, capture, replication }: ReplicatorOptions, isWider: boolean): void {
+  reconfigure(options: ReplicatorOptions, isWider: boolean): void {
+    const { groups, domain, capture, replication, activity } = options;
     this.virtualAddresses = new Set(
       groups.find(({ name }) => name === this.name)?.virtualAddresses,
     );
     this.#roleOptions = {
       ...this.#roleOptions,
+      activity,
       isLossless: lossyModesOf(replication).length === 0,
     };
     this.domain.reconfigure(domain);
     this.parts.capture.admission.setFilter(capture);
+    this.parts.capture.destroys.deferFor(capture.destroyHoldMs);
     if (!isWider) return;
     this.dispatch({ kind: 'events-lost' });
     this.parts.schedule.request('filter');

@@ -39,7 +39,7 @@ const hookCallsMax = 4;
 
 /** The order in which a node hands its traffic over, for a shutdown or a drain. */
 export class Departure {
-  readonly #options: DepartureOptions;
+  #options: DepartureOptions;
   readonly #dependencies: DepartureDependencies;
   #undrains = 0;
   /** During a drain: the only members that should get the traffic. */
@@ -52,6 +52,10 @@ export class Departure {
 
   get isDrained(): boolean {
     return this.#dependencies.groups.some(({ state }) => state.isDrained);
+  }
+
+  reconfigure(activity: ActivityOptions): void {
+    this.#options = { ...this.#options, ...activity };
   }
 
   /** Waits only while another node could take over. */

@@ -30,12 +30,15 @@ export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDepende
     return this.groups[0]!;
   }
 
-  /** Changes the filter, the VIPs and the replication rules, apart from `asymmetric`, of a running node. */
+  /** Changes the filter, the VIPs, the timers that depend on VRRP, and the replication rules, apart from `asymmetric`, of a running node. */
   reconfigure(
-    changed: Partial<Pick<ReplicatorOptions, 'domain' | 'capture' | 'replication' | 'groups'>>,
+    changed: Partial<
+      Pick<ReplicatorOptions, 'domain' | 'capture' | 'replication' | 'groups' | 'activity'>
+    >,
   ): void {
     this.options = { ...this.options, ...changed };
     this.parts.firewall!.reconfigure(this.options);
+    this.parts.departure.reconfigure(this.options.activity);
   }
 
   /** This firewall's addresses that are neither virtual IPs nor presumed to be. */

@@ -29,6 +29,21 @@ describe('K6 losing an address does not end a flow', () => {
     expect(fw2.kernel.count()).toBe(5);
   });
 
+  it('U5 a running node takes a longer deferral, without a new activation', async () => {
+    const cluster = await activeCluster();
+    const [fw1, fw2] = [cluster.node('fw1'), cluster.node('fw2')];
+    fw1.kernel.born(cut(1));
+    await cluster.clock.advance(100);
+    const { capture } = fw1.replicator.options;
+    fw1.replicator.reconfigure({ capture: { ...capture, destroyHoldMs: 3_000 } });
+    expect(fw1.replicator.first.role.name).toBe('active');
+    fw1.kernel.cutShort(cut(1));
+    await cluster.clock.advance(2_900);
+    expect(fw2.table.size).toBe(1);
+    await cluster.clock.advance(500);
+    expect(fw2.table.size).toBe(0);
+  });
+
   it('K6 the flows return with a VIP whose absence VRRP has not reported', async () => {
     const groups = [{ name: 'default', select: null, virtualAddresses: [virtual] }];
     const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3'], [], groups).start();

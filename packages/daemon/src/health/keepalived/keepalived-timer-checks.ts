@@ -1,12 +1,11 @@
 import type { KeepalivedConf, VrrpInstance } from '@raftwall/keepalived/conf';
 import { type DaemonConfig, timingMisfit, type VrrpOptions } from '../../config/index.ts';
-import { ADVERT_INTERVAL_MS_DEFAULT } from '../../config/vrrp-options.ts';
 import { type Finding, failed, orOk } from '../host/finding.ts';
 
 /** VRRP version 2 counts adverts in whole seconds. */
 const version2AdvertMsMin = 1_000;
 
-/** Checks `advert_int` against the VRRP version, the election timeout and `capture.destroyHoldMs`. */
+/** Checks `advert_int` against the VRRP version and the election timeout. */
 export function timerChecks(
   conf: KeepalivedConf,
   config: DaemonConfig,
@@ -15,7 +14,7 @@ export function timerChecks(
   const tooFast = conf.instances.filter(isTooFast);
   const others = conf.instances.filter((it) => !isTooFast(it));
   const adverts = [...new Set(others.map(({ advertIntervalMs }) => advertIntervalMs))];
-  const findings = adverts.flatMap((ms) => advertChecks(ms, config, vrrp));
+  const findings = adverts.flatMap((ms) => electionChecks(ms, config, vrrp));
   if (adverts.length > 1) {
     findings.push(
       failed('keepalived-settings', 'advert-interval', {
@@ -46,44 +45,14 @@ function isTooFast({ version, writtenAdvertMs }: VrrpInstance): boolean {
   return version === 2 && writtenAdvertMs < version2AdvertMsMin;
 }
 
-function advertChecks(
-  ms: number,
-  { cluster, capture }: DaemonConfig,
-  vrrp: VrrpOptions,
-): Finding[] {
-  const findings: Finding[] = [];
+function electionChecks(ms: number, { cluster }: DaemonConfig, vrrp: VrrpOptions): Finding[] {
   const misfit = timingMisfit(cluster.timing, ms);
-  if (misfit !== null && vrrp.mode !== 'follow') {
-    findings.push(
-      failed('keepalived-settings', 'timers', {
-        found: misfit,
-        meaning: 'after a crash, the VIPs may move before a new leader is elected',
-        remedy: 'use a faster cluster.timing or a longer advert_int, on all firewalls',
-      }),
-    );
-  }
-  const { advertIntervalMs } = vrrp;
-  const isWrong =
-    advertIntervalMs === null ? ms > ADVERT_INTERVAL_MS_DEFAULT : ms !== advertIntervalMs;
-  if (isWrong) {
-    findings.push(
-      failed('keepalived-settings', 'advert-interval', {
-        found: `vrrp.advertIntervalMs is ${advertIntervalMs ?? 'not set'}, advert_int ${ms} ms`,
-        meaning:
-          'raftwalld derives its timers from a wrong interval, and may abort a planned move too early',
-        remedy: `set vrrp.advertIntervalMs: ${ms}`,
-      }),
-    );
-  }
-  if (capture.destroyHoldMs < 3 * ms) {
-    findings.push(
-      failed('keepalived-settings', 'destroy-hold', {
-        found: `capture.destroyHoldMs is ${capture.destroyHoldMs}, less than three adverts (${3 * ms} ms)`,
-        meaning:
-          'when a VIP is removed, the kernel deletes its masqueraded flows, and those deletes may be replicated',
-        remedy: `set capture.destroyHoldMs: ${3 * ms}, or a shorter advert_int, on all firewalls`,
-      }),
-    );
-  }
-  return findings;
+  if (misfit === null || vrrp.mode === 'follow') return [];
+  return [
+    failed('keepalived-settings', 'timers', {
+      found: misfit,
+      meaning: 'after a crash, the VIPs may move before a new leader is elected',
+      remedy: 'use a faster cluster.timing or a longer advert_int, on all firewalls',
+    }),
+  ];
 }

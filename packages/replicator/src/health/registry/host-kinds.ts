@@ -136,7 +136,6 @@ export const hostKinds = {
     reasons: {
       ...checksOf('keepalived', [
         'advert-interval',
-        'destroy-hold',
         'fifo-user',
         'gratuitous-arp',
         'liveness',
