@@ -21,8 +21,9 @@ interface Backlog {
 /** What a process without privileges can see of the keepalived in its network namespace. */
 export class KeepalivedProcess {
   readonly #proc: string;
-  /** The inodes of the VRRP sockets at the last check. They change when keepalived restarts. */
+  /** The inodes of the VRRP sockets at the last check. They change when keepalived restarts or reloads. */
   #sockets = '';
+  #bootId: string | undefined;
   /** Its arguments; empty if its files are not visible here. */
   #commandLine = '';
   /** Its processes and their children. */
@@ -55,6 +56,12 @@ export class KeepalivedProcess {
   /** As of the last `isRunning`; null if the process is not visible. A reload keeps it. */
   get pid(): number | null {
     return this.#pids.length === 0 ? null : Number(this.#pids[0]);
+  }
+
+  /** As of the last `isRunning`: a text that changes at each start and reload, and is equal for all observers. */
+  get loadId(): string {
+    this.#bootId ??= readText(`${this.#proc}/sys/kernel/random/boot_id`)?.trim() ?? '';
+    return `${this.#bootId} ${this.#sockets}`;
   }
 
   /** A number that changes whenever one of its scripts has ended: their page faults. Null if the process is not visible. */

@@ -89,7 +89,10 @@ export const symptoms: readonly Symptom[] = [
         'keepalived ignores whether a firewall is ready.',
         see('track-file-unused', 'vrrp-priorities', 'keepalived-misconfigured'),
       ],
-      ['One VIP is missing after the move.', see('vips-differ', 'vip-not-moved')],
+      [
+        'One VIP is missing after the move.',
+        see('keepalived-not-reloaded', 'vips-differ', 'vip-not-moved'),
+      ],
       [
         'Pacemaker or another failover manager moves the VIPs.',
         see('failover-hook-failed', 'vips-misplaced'),

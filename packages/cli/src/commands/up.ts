@@ -12,9 +12,11 @@ import { bootRulesActions } from '../up/boot-rules.ts';
 import { movingMembers } from '../up/daemon-control.ts';
 import { daemonState } from '../up/daemon-state.ts';
 import { planDaemon } from '../up/daemon-update.ts';
-import { applyFirewall, planMember, serviceSteps } from '../up/firewall.ts';
+import { applyFirewall, manualReloadSteps, planMember, serviceSteps } from '../up/firewall.ts';
 import { awaitCluster, finishInBackground, unlessJoined } from '../up/first-start.ts';
+import { aloneOnMachine } from '../up/machine-lock.ts';
 import { requireVrrpSection } from '../up/missing-vrrp.ts';
+import { requireAccepted } from '../up/refusal.ts';
 import { inspectSite, type Site, type UpOptions } from '../up/site.ts';
 
 /** Commands that were started together need a few seconds to find each other. */
@@ -33,19 +35,25 @@ export function up(options: UpOptions): Run {
   return async (context) => {
     requireRoot(options);
     const run = { options, context, report: (line: string) => context.terminal.err(`${line}\n`) };
-    if (options.whenJoined) {
-      const { config } = await inspectSite(options);
-      if (!(await awaitCluster(config, Number.POSITIVE_INFINITY, run.report))) return EXIT.done;
-    }
-    const site = await inspectSite(options);
-    const isBlank = !hasRaftLog(site.machine.dataDir);
-    const blank = isBlank ? await unlessJoined(site.config, planBlank(site, options)) : null;
-    const hasJustJoined = blank === null && (isBlank || options.whenJoined === true);
-    if (hasJustJoined && !options.dryRun) await setPriorities(site, run);
-    if (blank !== null) await setUpBlank(blank, run);
-    else await updateMember(isBlank ? await inspectSite(options) : site, run);
+    const { config, machine } = await inspectSite(options);
+    if (options.whenJoined && !(await awaitCluster(config, Number.POSITIVE_INFINITY, run.report)))
+      return EXIT.done;
+    if (options.dryRun) await setUp(run);
+    else await aloneOnMachine(machine.root, run.report, () => setUp(run));
     return EXIT.done;
   };
+}
+
+/** It inspects the machine again, because another command may have changed it. */
+async function setUp(run: Up): Promise<void> {
+  const { options } = run;
+  const site = await inspectSite(options);
+  const isBlank = !hasRaftLog(site.machine.dataDir);
+  const blank = isBlank ? await unlessJoined(site.config, planBlank(site, options)) : null;
+  const hasJustJoined = blank === null && (isBlank || options.whenJoined === true);
+  if (hasJustJoined && !options.dryRun) await setPriorities(site, run);
+  if (blank !== null) await setUpBlank(blank, run);
+  else await updateMember(isBlank ? await inspectSite(options) : site, run);
 }
 
 async function setUpBlank(blank: BlankPlan, run: Up): Promise<void> {
@@ -60,7 +68,7 @@ async function setUpBlank(blank: BlankPlan, run: Up): Promise<void> {
   await propose(shown, site.services, options, context);
   if (!options.dryRun) await prepareBlank(blank, report);
   if (options.dryRun || site.services === null) {
-    const next = site.services === null ? stepsWithoutServices(site) : [];
+    const next = site.services === null ? await stepsWithoutServices(blank) : [];
     return await concludeWaiting(shown, course, next, run);
   }
   const hasJoined = await awaitCluster(
@@ -92,8 +100,13 @@ function concludeWaiting(
   return conclude(setup, { isRunning: false, failure: null, next, fields }, options, context);
 }
 
-function stepsWithoutServices({ config, machine }: Site): readonly string[] {
+async function stepsWithoutServices({ site, course }: BlankPlan): Promise<readonly string[]> {
+  const { config, machine } = site;
+  const state = await daemonState(config);
+  // Only raftwalld learns why a member does not admit it.
+  const { reason } = state.kind === 'waiting' ? state : { reason: undefined, ...course };
   return [
+    ...(reason === undefined ? [] : [reason]),
     `Start the daemon on every member: raftwalld --config ${machine.configFile}`,
     'When raftwall status shows all members, run this command again on each.',
     ...(editsKeepalived(config) ? ['Then start keepalived, or reload it (SIGHUP).'] : []),
@@ -125,17 +138,15 @@ async function updateMember(found: Site, run: Up): Promise<void> {
   const steps = await serviceSteps(site, shown);
   const own = [...(await bootRulesActions(site)), ...daemon.actions];
   const actions = [...own.map(({ text }) => text), ...steps];
+  const next = [...daemon.manualSteps, ...(await manualReloadSteps(site, shown))];
   const setupWith = (plan: Plan): Setup => {
-    const reload = site.services === null && plan.keepalivedChanges.length > 0;
-    const next = [
-      ...daemon.manualSteps,
-      ...(reload ? ['Reload keepalived (SIGHUP), or start it.'] : []),
-    ];
     return { ...setupOf(site, { ...plan, notes: [...notes, ...plan.notes] }, actions), next };
   };
   await propose(setupWith(shown), site.services, options, context);
+  for (const action of options.dryRun ? [] : own) await action.run();
+  // Those steps may end a refusal. keepalived must not start on a machine that is still refused.
+  if (!options.dryRun || own.length === 0) await requireAccepted(site.config);
   if (options.dryRun) return await concludeMember(site, setupWith(shown), null, run);
-  for (const action of own) await action.run();
   const isFirewallDue = steps.length + shown.keepalivedChanges.length + shown.grants.length > 0;
   const { plan, failure } = isFirewallDue
     ? await applyFirewall(site, shown, report)

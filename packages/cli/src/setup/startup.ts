@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AdminClient, NodeTransport, UnreachableError } from '@raftwall/admin-api/client';
 import type { DaemonConfig } from '@raftwall/daemon/config';
+import { findUnloadedEdit } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
+import { blockerIn } from './blockers.ts';
 import type { Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
 import { failureOf, type Services } from './services.ts';
@@ -49,6 +51,7 @@ export async function keepalivedErrors({
 /**
  * Resolves when this node is a voter and ready. Until then keepalived has its old configuration, so the VIPs stay.
  * @returns null, or the error that keeps a joining firewall from becoming ready
+ * @throws {CommandError} If waiting does not help for another reason.
  */
 export async function waitUntilReady({ plan, signal, report }: Execution): Promise<string | null> {
   const client = clientOf(plan.config);
@@ -65,12 +68,23 @@ export async function waitUntilReady({ plan, signal, report }: Execution): Promi
       if (isVoter && (status.witness || !plan.config.kernel.apply ? status.quorum : status.ready))
         return null;
       answeredMs = performance.now();
-      const failure = status.joinFailure;
-      if (failure === undefined) passingMs = answeredMs;
-      else if (answeredMs - passingMs > failingMsMax) return failure;
+      const [failure, blocker] = [status.joinFailure, blockerIn(status)];
+      if (failure === undefined && blocker === undefined) passingMs = answeredMs;
+      else if (answeredMs - passingMs > failingMsMax) {
+        if (failure !== undefined) return failure;
+        throw new CommandError(
+          `the node cannot become ready: ${blocker!.message}`,
+          blocker!.remedy,
+        );
+      }
       const lost = status.members.find((it) => it.connectionError);
       const connection = lost && `${lost.id}: ${lost.connectionError}`;
-      const reason = connection ?? status.notReadyReason ?? 'it is still a learner';
+      const reason =
+        blocker?.message ??
+        failure ??
+        connection ??
+        status.notReadyReason ??
+        'it is still a learner';
       if (answeredMs - startMs > readyTimeoutMs)
         throw new CommandError(`the node is not ready: ${reason}`, seeLog);
       if (answeredMs - shownMs > 5_000) {
@@ -105,8 +119,9 @@ export async function activateKeepalived(
   }
 }
 
-/** As after `--no-start`, or after a setup that was killed. */
+/** As after `--no-start`, after a setup that was killed, or after the operator has added a VIP. */
 export async function isReloadDue(config: DaemonConfig): Promise<boolean> {
+  if (config.vrrp && findUnloadedEdit(config.vrrp.fifo)?.isHarmless) return true;
   const { health, node } = await clientOf(config).status();
   return (
     health.problems.some(
@@ -118,7 +133,7 @@ export async function isReloadDue(config: DaemonConfig): Promise<boolean> {
 /** Waits, for a limited time, until keepalived's start or reload shows in the health that `doctor` reports. */
 export async function settle(config: DaemonConfig): Promise<void> {
   const passing =
-    /^(no-active-node|no-standby|not-ready|keepalived-stopped|fifo-unused|track-file-unused)$/;
+    /^(no-active-node|no-standby|not-ready|keepalived-stopped|keepalived-not-reloaded|fifo-unused|track-file-unused)$/;
   const deadlineMs = performance.now() + 4 * (config.vrrp?.advertIntervalMs ?? 1_000) + 4_000;
   while (performance.now() < deadlineMs) {
     const status = await clientOf(config)

@@ -31,7 +31,8 @@ export function editStep(changes: readonly FileChange[]): Step[] {
     allOrNothing(async (undo) => {
       for (const it of changes) await new FileWriter(undo).apply(it);
     });
-  const text = `Edit keepalived's files; backups: ${changes.map(({ backup }) => backup).join(', ')}`;
+  const backups = changes.flatMap(({ backup }) => backup ?? []);
+  const text = `Edit keepalived's files${backups.length > 0 ? `; backups: ${backups.join(', ')}` : ''}`;
   return changes.length > 0 ? [{ text, run }] : [];
 }
 

@@ -6,7 +6,7 @@ import { listedAddress, newSecretMarker } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import type { Services } from '../setup/services.ts';
 import { clientOf } from '../setup/startup.ts';
-import { holdsWithin, runningConfig, statusWithin } from './daemon-state.ts';
+import { daemonState, holdsWithin, runningConfig, statusWithin } from './daemon-state.ts';
 
 const seeLog = 'See journalctl -u raftwalld.';
 const reloadMsMax = 30_000;
@@ -16,7 +16,7 @@ const moveMsMax = 5_000;
 
 export async function startDaemon(services: Services, config: DaemonConfig): Promise<void> {
   if (!(await services.isActive('raftwalld'))) await services.run('start', 'raftwalld');
-  if (!(await statusWithin(config, startMsMax, () => true)))
+  if (!(await hasStarted(services, config, () => true)))
     throw new CommandError('raftwalld does not answer', seeLog);
 }
 
@@ -43,8 +43,22 @@ export async function restartDaemon(
   await services.run('restart', 'raftwalld');
   const isBack = ({ ready, quorum }: NodeStatus): boolean =>
     (ready || !before.ready) && (quorum || !before.quorum);
-  if (!(await statusWithin(config, startMsMax, isBack)))
+  if (!(await hasStarted(services, config, isBack)))
     throw new CommandError('raftwalld is not ready after its restart', 'See raftwall status.');
+}
+
+/** @returns Whether the status has fulfilled the condition in time. @throws {CommandError} As soon as raftwalld has exited. */
+function hasStarted(
+  services: Services,
+  config: DaemonConfig,
+  condition: (status: NodeStatus) => boolean,
+): Promise<boolean> {
+  return holdsWithin(startMsMax, async () => {
+    const state = await daemonState(config);
+    if (state.kind === 'member') return condition(state.status);
+    if (await services.isActive('raftwalld')) return false;
+    throw new CommandError('raftwalld has exited', seeLog);
+  });
 }
 
 /** The members that the cluster still knows by another address than the file. */

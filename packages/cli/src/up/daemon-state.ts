@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isWaitingForCluster, type NodeStatus, UnreachableError } from '@raftwall/admin-api/client';
 import { type DaemonConfig, reportedConfig } from '@raftwall/daemon/config';
-import { ask, type Contact, type Endpoint, placeOf } from '@raftwall/daemon/setup';
+import { ask, type Contact, type Endpoint, parseEndpoint, placeOf } from '@raftwall/daemon/setup';
 import { clientOf } from '../setup/startup.ts';
 
 export type DaemonState =
@@ -27,6 +27,20 @@ export function contactOf(config: DaemonConfig, id: string, address: Endpoint): 
   const files = config.peers.tls!;
   const [ca, cert, key] = [files.ca, files.cert, files.key].map((it) => readFileSync(it));
   return { ...placeOf(config, id, address), tls: { ca, cert, key } };
+}
+
+/** In the order of their ids, with this node. */
+export async function reachableMembers(config: DaemonConfig): Promise<readonly Contact[]> {
+  const state = await daemonState(config);
+  const members = state.kind === 'member' ? state.status.members : [];
+  return members
+    .filter(({ reachable }) => reachable)
+    .toSorted((a, b) => (a.id < b.id ? -1 : 1))
+    .flatMap(({ id, address, links }) => {
+      const inUse = links?.find(({ state }) => state === 'in-use')?.address ?? address;
+      const endpoint = id === config.node.id ? config.node.listen : parseEndpoint(inUse, 0);
+      return endpoint ? contactOf(config, id, endpoint) : [];
+    });
 }
 
 /** The configuration that raftwalld runs. The API hides some values, such as a hook's arguments, so the member port is asked too. */

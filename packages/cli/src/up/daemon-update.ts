@@ -23,10 +23,10 @@ import { FileWriter } from '../setup/file-changes.ts';
 import type { Services } from '../setup/services.ts';
 import { allOrNothing } from '../setup/undo.ts';
 import { VERSION } from '../version.ts';
-import { reloadDaemon, restartDaemon, startDaemon } from './daemon-control.ts';
+import { reloadDaemon, startDaemon } from './daemon-control.ts';
 import { daemonState, runningConfig } from './daemon-state.ts';
+import { announceRestart, restartInTurn } from './restart-order.ts';
 import { type Action, checkOwnAddress, type Site, storeKey } from './site.ts';
-import { inTurn } from './turn.ts';
 
 export interface DaemonUpdate {
   readonly site: Site;
@@ -38,6 +38,8 @@ export interface DaemonUpdate {
 
 /** How the running daemon differs from the files. */
 interface Differences {
+  /** When they were found. */
+  readonly status: NodeStatus;
   readonly toReload: readonly string[];
   readonly toRestart: readonly string[];
 }
@@ -84,10 +86,12 @@ async function differencesOf(
   const running = await runningConfig(wanted);
   requireSameNode(site, running, wanted);
   // An earlier release could not even read the file.
-  if (status.version !== VERSION) return { toReload: [], toRestart: [`release ${VERSION}`] };
+  if (status.version !== VERSION)
+    return { status, toReload: [], toRestart: [`release ${VERSION}`] };
   const isSecretDue = site.isKeyNew || existsSync(newSecretMarker(site.machine.dataDir));
   const { applied, needRestart } = planReload(running, wanted);
   return {
+    status,
     toReload: [...applied, ...(isSecretDue ? ['the secret'] : [])],
     toRestart: needRestart,
   };
@@ -171,12 +175,15 @@ async function serviceActions(
   const isDisabled = (await site.services?.isEnabled('raftwalld')) === false;
   return [
     ...step(isDisabled, 'Enable raftwalld', (it) => it.run('enable', 'raftwalld')),
-    ...step(differences === null, 'Start raftwalld', (it) => startDaemon(it, wanted)),
+    ...step(differences === null, 'Start raftwalld', async (it) => {
+      await startDaemon(it, wanted);
+      await announceRestart(wanted, false);
+    }),
     ...step(toReload.length > 0, `Reload raftwalld for ${toReload.join(', ')}`, (it) =>
       reloadDaemon(it, wanted),
     ),
     ...step(toRestart.length > 0, `Restart raftwalld for ${toRestart.join(', ')}`, (it) =>
-      inTurn(wanted, report, () => restartDaemon(it, wanted, report)),
+      restartInTurn(it, wanted, differences!.status, report),
     ),
   ];
 }

@@ -1,8 +1,10 @@
 // The part of `up` that concerns keepalived and conntrackd. It follows the start of raftwalld, as in `trial accept`.
 import { existsSync } from 'node:fs';
+import type { DaemonConfig } from '@raftwall/daemon/config';
 import { conntrackdProcesses, thisHost } from '@raftwall/daemon/host-checks';
 import {
   type ClusterSettings,
+  findUnloadedEdit,
   type PriorityBand,
   readSettings,
   settingsFile,
@@ -86,13 +88,27 @@ export async function serviceSteps(site: Site, plan: Plan): Promise<readonly str
   if (!editsKeepalived(config)) return steps;
   if (!(await services.isActive('keepalived')))
     return [...steps, 'Start keepalived when this firewall is ready'];
-  const isStale =
-    plan.keepalivedChanges.length > 0 || (await isReloadDue(config).catch(() => false));
   return [
     ...steps,
     ...((await services.isEnabled('keepalived')) ? [] : ['Enable keepalived']),
-    ...(isStale ? ['Reload keepalived'] : []),
+    ...((await needsReload(config, plan)) ? ['Reload keepalived'] : []),
   ];
+}
+
+/** The reload of keepalived, if it is left to the operator. */
+export async function manualReloadSteps(site: Site, plan: Plan): Promise<readonly string[]> {
+  const { config, services } = site;
+  if (!editsKeepalived(config)) return [];
+  if (await needsReload(config, plan))
+    return services === null ? ['Reload keepalived (SIGHUP), or start it.'] : [];
+  if (findUnloadedEdit(config.vrrp!.fifo) === null) return [];
+  return [
+    'keepalived has not loaded an edit of keepalived.conf, and a reload could move the VIPs. When every firewall has its new file, run systemctl reload keepalived on all at the same time.',
+  ];
+}
+
+async function needsReload(config: DaemonConfig, plan: Plan): Promise<boolean> {
+  return plan.keepalivedChanges.length > 0 || (await isReloadDue(config).catch(() => false));
 }
 
 async function isConntrackdInUse({ machine, services }: Site, plan: Plan): Promise<boolean> {

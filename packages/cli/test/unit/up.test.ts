@@ -3,6 +3,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync
 import { join } from 'node:path';
 import { readConfigFile } from '@raftwall/daemon/config';
 import { describe, expect, it } from 'vitest';
+import { missingMembers } from '../../src/up/restart-order.ts';
 import { readSecret } from '../../src/up/secret-file.ts';
 import { directoryWith } from '../support/keepalived-files.ts';
 import { runMain } from '../support/run-main.ts';
@@ -69,6 +70,19 @@ describe('up on a blank machine', () => {
       0o600,
       false,
     ]);
+  });
+
+  it('U4 lets one of two commands wait for the other', async () => {
+    const root = machineWith({ [CONFIG]: file + vrrp, [KEEPALIVED]: keepalived });
+    const runs = await Promise.all([up(root), up(root)]);
+    expect(runs).toMatchObject([{ code: 0 }, { code: 0 }]);
+    expect(runs.map(({ out }) => JSON.parse(out).changed).toSorted()).toEqual([false, true]);
+    expect(runs.map(({ err }) => err).join()).toContain('Waiting for another raftwall up');
+  });
+
+  it('U8 names the cause of a wait with --no-start', async () => {
+    const { next } = JSON.parse((await up(machineWith(), '--no-start')).out);
+    expect(next[0]).toContain('fw1 at 127.0.0.2:1: connection refused');
   });
 
   it('stores a trial beside the file, and leaves keepalived.conf alone', async () => {
@@ -155,4 +169,33 @@ describe('the secret', () => {
   ])('%#: is the same however an editor has saved it', async (content) =>
     expect(await read(content)).toBe(secret),
   );
+});
+
+const states = {
+  ready: { reachable: true, ready: true },
+  unready: { reachable: true, ready: false },
+  witness: { reachable: true, ready: false, witness: true },
+  down: { reachable: false, ready: false },
+};
+
+it.each([
+  ['ready', 'ready', 'unfinished', false],
+  ['ready', 'down', 'none', true],
+  ['ready', 'unready', 'none', true],
+  ['down', 'down', 'none', false],
+  ['down', 'down', 'predecessors', true],
+  ['down', 'down', 'unfinished', true],
+  ['down', 'unready', 'unfinished', true],
+  ['unready', 'unready', 'predecessors', false],
+  ['down', 'witness', 'unfinished', false],
+])('U3 a member that was %s and is %s, among %s, stops a restart: %s', (was, is, list, stops) => {
+  const statusWith = (state: string) => ({
+    node: 'fw1',
+    members: [
+      { id: 'fw1', ...states[state] },
+      { id: 'fw2', ...states[state] },
+    ],
+  });
+  const restarts = { predecessors: [], unfinished: [], [list]: ['fw2'] };
+  expect(missingMembers(statusWith(is), statusWith(was), restarts)).toEqual(stops ? ['fw2'] : []);
 });

@@ -15,13 +15,20 @@ import { isCertificateOf } from 'raft-ts';
 import { writtenConfig } from '../config/written-config.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { readSettings } from '../setup/cluster-settings.ts';
-import { type Applicant, type Received, SetupRefusal, serveRequest } from '../setup/exchange.ts';
+import {
+  type Applicant,
+  NOT_A_MEMBER,
+  type Received,
+  SetupRefusal,
+  serveRequest,
+} from '../setup/exchange.ts';
 import { Admission } from './admission.ts';
 import { ApiTokens } from './api-tokens.ts';
 import { ClusterSecret } from './cluster-secret.ts';
 import type { EnrollmentContext } from './context.ts';
 import { JoinTokens } from './join-tokens.ts';
 import { importJoinTokens } from './older-join-tokens.ts';
+import { Restarts } from './restarts.ts';
 import { newTokenParts, type TokenParts } from './token-parts.ts';
 import { Turn } from './turn.ts';
 
@@ -38,6 +45,7 @@ export class Enrollment implements TokenPort {
   readonly #secret: ClusterSecret;
   readonly #refusals: LimitedLog;
   readonly #turn = new Turn();
+  readonly #restarts = new Restarts();
   readonly #rate = new RateLimit(connectionLimit, () => performance.now());
   #connections = 0;
 
@@ -150,6 +158,7 @@ export class Enrollment implements TokenPort {
     if (kind === 'apiToken')
       return await this.#apiTokens.receive(request, () => this.#requireMember(socket));
     if (kind === 'turn') return this.#turn.request(text('id'), request.isWanted === true);
+    if (kind === 'restart') return this.#restarts.note(text('id'), request.isUnderWay === true);
     if (kind !== 'change' && kind !== 'move')
       throw new SetupRefusal('This version does not know the request.');
     this.#context.logger.info({ audit: { ip, body: request } }, 'Change requested by a member');
@@ -182,8 +191,7 @@ export class Enrollment implements TokenPort {
   }
 
   #requireMember(socket: TLSSocket): void {
-    if (!this.#isMember(socket))
-      throw new SetupRefusal('This request needs the certificate of a member.');
+    if (!this.#isMember(socket)) throw new SetupRefusal(NOT_A_MEMBER);
   }
 
   #isMember(socket: TLSSocket): boolean {

@@ -87,6 +87,11 @@ export interface Exchanges {
     request: { readonly id: string; readonly isWanted: boolean },
     answer: string | null,
   ];
+  /** From `raftwall up` on a member: its restart begins, or none is under way. The answer lists the unfinished restarts. */
+  readonly restart: [
+    request: { readonly id: string; readonly isUnderWay: boolean },
+    answer: readonly string[],
+  ];
   /** From `raftwall up` to its own node: the running configuration, with the values that the API hides. */
   readonly config: [request: object, answer: object];
   /** From a witness to a firewall. */
@@ -105,6 +110,8 @@ export interface Exchanges {
     answer: { readonly url: string | null; readonly existed: boolean },
   ];
 }
+
+export const NOT_A_MEMBER = 'This request needs the certificate of a member.';
 
 /** Thrown when a request is refused; the message is for the operator. */
 export class SetupRefusal extends Error {

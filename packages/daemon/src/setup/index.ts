@@ -36,6 +36,7 @@ export {
   ask,
   type ClusterSecrets,
   type Contact,
+  NOT_A_MEMBER,
   type Offer,
   RetiredSecretError,
   SetupRefusal,
@@ -52,6 +53,7 @@ export {
 } from './formation.ts';
 export { JOIN_CHECK_FAILED } from './join-checks.ts';
 export { hashOf, idOf, parseJoinToken } from './join-token.ts';
+export { findUnloadedEdit } from './keepalived-load.ts';
 export { localKeysFile, localKeysOf, localKeysText } from './local-keys.ts';
 export { openssl } from './openssl.ts';
 export { type FileRights, replaceFile } from './replace-file.ts';

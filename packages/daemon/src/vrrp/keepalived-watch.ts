@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { KeepalivedProcess } from '@raftwall/keepalived';
 import {
+  digestsOf,
   type KeepalivedConf,
   KeepalivedConfError,
   livenessScriptOf,
@@ -11,9 +12,14 @@ import {
   type VirtualAddress,
   type VrrpScript,
 } from '@raftwall/keepalived/conf';
+import type { KeepalivedLoad, UnloadedEdit } from '../setup/keepalived-load.ts';
+
+type WatchedProcess = Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId' | 'loadId'>;
 
 /** Finds a new file that an `include` pattern matches, and a directory that has become readable. */
 const rereadMs = 10_000;
+/** The time between an edit and its reload that raises no alarm. */
+const reloadMsMax = 5_000;
 
 /** The running keepalived and its configuration, as of the last poll. */
 export class KeepalivedWatch {
@@ -25,19 +31,23 @@ export class KeepalivedWatch {
   error: string | null = null;
   /** Of all instances, as last read. The list is replaced only when it changes. */
   vips: readonly VirtualAddress[] | null = null;
+  /** An edit whose reload is overdue. */
+  unloadedEdit: UnloadedEdit | null = null;
+  readonly #load: KeepalivedLoad;
+  #edit: UnloadedEdit | null = null;
+  #editedAtMs = 0;
   readonly #trackFiles: readonly string[];
-  readonly #process: Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId'>;
+  readonly #process: WatchedProcess;
   #rules = new Map<string, PriorityRule | null>();
   #scripts = new Map<string, VrrpScript | undefined>();
   #conf: KeepalivedConf | null = null;
   #includes: readonly string[] = [];
   #signature = '';
+  #loadId = '';
   #readAtMs = 0;
 
-  constructor(
-    trackFiles: readonly string[],
-    process: Pick<KeepalivedProcess, 'isRunning' | 'configFile' | 'configId'>,
-  ) {
+  constructor(trackFiles: readonly string[], process: WatchedProcess, load: KeepalivedLoad) {
+    this.#load = load;
     this.#trackFiles = trackFiles;
     this.#process = process;
   }
@@ -73,20 +83,31 @@ export class KeepalivedWatch {
     this.isRunning = this.#process.isRunning();
     if (!this.isRunning) return;
     this.hasRun = true;
-    const { configFile, configId } = this.#process;
+    this.#readIfDue(nowMs);
+    this.unloadedEdit = nowMs - this.#editedAtMs >= reloadMsMax ? this.#edit : null;
+  }
+
+  #readIfDue(nowMs: number): void {
+    const { configFile, configId, loadId } = this.#process;
     const files = configFile === null ? [] : [configFile, ...this.#includes];
-    const signature = [configId, ...files.map(signatureOf)].join();
+    const signature = [configId, loadId, ...files.map(signatureOf)].join();
     if (signature === this.#signature && nowMs - this.#readAtMs < rereadMs) return;
     this.#signature = signature;
     this.#readAtMs = nowMs;
     this.#rules.clear();
     this.error = null;
+    if (this.#edit === null || loadId !== this.#loadId) this.#editedAtMs = nowMs;
+    [this.#edit, this.#loadId] = [null, loadId];
     if (configFile !== null) this.#read(configFile, configId);
   }
 
   #read(file: string, configId: string | undefined): void {
     try {
-      const { conf, files } = readKeepalivedSource(file, configId);
+      const source = readKeepalivedSource(file, configId);
+      const { conf, files } = source;
+      const digests = digestsOf(source);
+      this.#load.note(this.#loadId, digests);
+      this.#edit = this.#load.editSince(this.#loadId, digests);
       if (!isDeepStrictEqual(conf, this.#conf)) {
         this.#conf = conf;
         this.#scripts = new Map(this.#trackFiles.map((it) => [it, livenessScriptOf(conf, it)]));

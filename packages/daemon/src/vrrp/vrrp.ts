@@ -21,6 +21,7 @@ import { KeepalivedEffects } from '../health/keepalived/keepalived-effects.ts';
 import { keepalivedProblems } from '../health/keepalived/keepalived-health.ts';
 import type { LocalAddresses } from '../kernel/addresses.ts';
 import type { Logger } from '../runtime/logger.ts';
+import { KeepalivedLoad } from '../setup/keepalived-load.ts';
 import { LeaderActivity, PrivateReadiness, VrrpActivity } from './activity.ts';
 import { isRefusedProgram } from './keepalived-host.ts';
 import { KeepalivedWatch } from './keepalived-watch.ts';
@@ -94,6 +95,7 @@ export async function joinVrrp(
   const watch = new KeepalivedWatch(
     vrrp.groups.map(({ trackFile }) => trackFile),
     process,
+    new KeepalivedLoad(vrrp.fifo),
   );
   watch.poll();
   const host = {

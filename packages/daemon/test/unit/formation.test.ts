@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { conflictOf, replacementObstacle } from '../../src/pki/replacement.ts';
+import { Restarts } from '../../src/pki/restarts.ts';
 import { Turn } from '../../src/pki/turn.ts';
 import { courseOf } from '../../src/setup/formation.ts';
 
@@ -145,4 +146,12 @@ it('a turn ends when its holder returns it or stops extending it', () => {
   expect([turn.request('a', true, 20_000), turn.request('b', true, 40_000)]).toEqual(['a', 'a']);
   expect(turn.request('b', true, 50_000)).toBe('b');
   expect([turn.request('b', false, 50_001), turn.request('a', true, 50_002)]).toEqual([null, 'a']);
+});
+
+it('U3 an unfinished restart counts until its member returns, or for an hour', () => {
+  const restarts = new Restarts();
+  expect(restarts.note('a', true, 0)).toEqual(['a']);
+  expect(restarts.note('b', true, 1_000)).toEqual(['a', 'b']);
+  expect(restarts.note('b', false, 3_599_999)).toEqual(['a']);
+  expect(restarts.note('b', false, 3_600_000)).toEqual([]);
 });

@@ -9,6 +9,7 @@ export {
   type SyncGroup,
   scriptsReading,
 } from './conf.ts';
+export { type ConfDigests, digestsOf } from './digests.ts';
 export { asWritten, OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
 export { isOutdatedScript, livenessScriptOf, opensTrackFile } from './liveness.ts';
 export {

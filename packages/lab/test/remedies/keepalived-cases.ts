@@ -72,6 +72,17 @@ export const keepalivedCases: readonly RemedyCase[] = [
     /set (vrrp_version \d) in (global_defs)/,
     addTo,
   ),
+  {
+    name: 'keepalived-not-reloaded',
+    cause: ({ fw3 }) => {
+      // The same address with another option, so that the firewalls still have equal VIPs.
+      const edit = fw3.read(KEEPALIVED).replace(/virtual_ipaddress \{\s+.+/, '$& scope global');
+      fw3.write(KEEPALIVED, edit);
+      return fw3.problem('keepalived-not-reloaded');
+    },
+    remedy: /Run `(systemctl reload keepalived)`/,
+    apply: ({ fw3 }, command) => fw3.type(command),
+  },
   updated('fifo', (it) => without(it, 'vrrp_notify_fifo')),
   updated('track-file', (it) => weigh(it, 'track_file', '0')),
   updated('liveness', (it) => weigh(it, 'vrrp_script', '-5')),

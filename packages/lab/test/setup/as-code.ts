@@ -61,6 +61,12 @@ export async function up(machine: Operator, ...more: readonly string[]) {
 export const upAll = (machines: readonly Operator[], ...more: readonly string[]) =>
   Promise.all(machines.map((it) => up(it, ...more)));
 
+export const stderrOf = (command: Promise<unknown>): Promise<string> =>
+  command.then(
+    () => 'it succeeded',
+    (error) => `${error.exitCode}: ${error.stderr}`,
+  );
+
 export async function expectGreen(machines: readonly Operator[]): Promise<void> {
   for (const it of machines) {
     const troubles = async () => {

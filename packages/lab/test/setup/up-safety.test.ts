@@ -4,7 +4,15 @@ import { expect } from 'vitest';
 import { type Traffic, waitFor } from '../../src/index.ts';
 import { Operator } from '../remedies/operator.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
-import { described, expectGreen, expectNoChange, sharedFile, up, writeFiles } from './as-code.ts';
+import {
+  described,
+  expectGreen,
+  expectNoChange,
+  sharedFile,
+  stderrOf,
+  up,
+  writeFiles,
+} from './as-code.ts';
 import { vipChanges } from './machine.ts';
 
 const step = sharedCluster({ firewalls: 2 }, async () => undefined);
@@ -12,12 +20,6 @@ const LOG = 'var/lib/raftwall/log';
 let fw1: Operator;
 let fw2: Operator;
 let traffic: Traffic;
-
-const stderrOf = (command: Promise<unknown>): Promise<string> =>
-  command.then(
-    () => 'it succeeded',
-    (error) => `${error.exitCode}: ${error.stderr}`,
-  );
 
 step(
   'run one by one, the first firewall waits without a VIP, and finishes by itself',

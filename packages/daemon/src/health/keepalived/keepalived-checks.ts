@@ -115,7 +115,7 @@ function addressChecks(
       });
     }),
   ];
-  return orOk(check, troubles, `keepalived moves the VIPs ${[...moved].join(', ')}`);
+  return orOk(check, troubles, `keepalived.conf has the VIPs ${[...moved].join(', ')}`);
 }
 
 function addressesOf(instances: readonly VrrpInstance[]): readonly string[] {

@@ -1,6 +1,7 @@
 import type { KeepalivedProcess, VrrpFifo } from '@raftwall/keepalived';
 import type { PriorityRule } from '@raftwall/keepalived/conf';
 import { type Problem, problem } from '@raftwall/replicator';
+import type { UnloadedEdit } from '../../setup/keepalived-load.ts';
 import type { KeepalivedEffects } from './keepalived-effects.ts';
 
 type Effects = Pick<KeepalivedEffects, 'ignoresFile' | 'idleScript'>;
@@ -21,6 +22,7 @@ export interface KeepalivedHealthDependencies {
     readonly hasRun: boolean;
     /** Why keepalived.conf cannot be read. */
     readonly error: string | null;
+    readonly unloadedEdit: UnloadedEdit | null;
     ruleOf(trackFile: string): PriorityRule | null;
   };
   readonly fifo: Pick<VrrpFifo, 'hasWriter'>;
@@ -76,7 +78,14 @@ export function keepalivedProblems(
     watch.error ?? groups.map((it) => defectOf(watch.ruleOf(it.trackFile))).find(Boolean);
   const outdated =
     usesWeights && defect ? [problem('keepalived-outdated', node, `On ${node}, ${defect}.`)] : [];
-  return [...hung, ...untracked, ...silent, ...outdated, ...unwritable];
+  const unloaded = watch.unloadedEdit ? [unloadedProblem(node, watch.unloadedEdit)] : [];
+  return [...hung, ...untracked, ...silent, ...outdated, ...unloaded, ...unwritable];
+}
+
+function unloadedProblem(node: string, { changesVips }: UnloadedEdit): Problem {
+  const [reason, subject] = changesVips ? ['vips', 'The VIPs'] : ['settings', 'Settings'];
+  const message = `${subject} in keepalived.conf on ${node} have changed, but keepalived was not reloaded.`;
+  return problem('keepalived-not-reloaded', node, message, { reason });
 }
 
 /** @param lackingFile keepalived.conf, if it lacks the track file. */

@@ -264,6 +264,25 @@ export const failoverKinds = {
     risksSessions: false,
     localCheck: 'keepalived.liveness',
   },
+  'keepalived-not-reloaded': {
+    severity: 'error',
+    title: 'keepalived has not loaded an edit of keepalived.conf',
+    cause:
+      'keepalived still runs the earlier configuration. A new VIP is missing while that firewall is MASTER, and its sessions fail. An edit that leaves the VIPs alone is only advice.',
+    remedy:
+      'Run `systemctl reload keepalived` on that firewall. If the firewalls must agree on the edited setting, as on the router id or on the VIPs in VRRP version 2, reload it on all of them at the same time.',
+    isShared: true,
+    risksSessions: true,
+    reasons: {
+      settings: {
+        severity: 'warning',
+        cause:
+          'keepalived still runs the earlier configuration, and raftwalld assumes the new one.',
+        risksSessions: false,
+        isAdvice: true,
+      },
+    },
+  },
   'vrrp-priorities': {
     severity: 'warning',
     title: 'VRRP priorities outweigh readiness',

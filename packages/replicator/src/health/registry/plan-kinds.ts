@@ -46,7 +46,12 @@ const lostLinks = [
   'steering-incomplete',
 ];
 /** keepalived is started or reloaded only when the node is ready. */
-const keepalivedNotSetUp = ['fifo-unused', 'track-file-unused', 'keepalived-outdated'];
+const keepalivedNotSetUp = [
+  'fifo-unused',
+  'track-file-unused',
+  'keepalived-outdated',
+  'keepalived-not-reloaded',
+];
 const keepalivedNotUp = ['keepalived-stopped', 'vrrp-fault'];
 
 /** Whenever the leader or the active node changes. */
