@@ -41,8 +41,9 @@ export async function restartDaemon(
   const before = await clientOf(config).status();
   report('Restarting raftwalld');
   await services.run('restart', 'raftwalld');
+  // A node stays ready for a moment without a quorum, but cannot become ready without one.
   const isBack = ({ ready, quorum }: NodeStatus): boolean =>
-    (ready || !before.ready) && (quorum || !before.quorum);
+    !before.quorum || (quorum && (ready || !before.ready));
   if (!(await hasStarted(services, config, isBack)))
     throw new CommandError('raftwalld is not ready after its restart', 'See raftwall status.');
 }
