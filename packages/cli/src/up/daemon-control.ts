@@ -29,7 +29,7 @@ export async function reloadDaemon(services: Services, wanted: DaemonConfig): Pr
   };
   if (!(await holdsWithin(reloadMsMax, isApplied)))
     throw new CommandError('raftwalld has not applied the file', seeLog);
-  await statusWithin(wanted, moveMsMax, (it) => !movingMembers(wanted, it).includes(it.node));
+  await statusWithin(wanted, moveMsMax, (it) => movingMembers(wanted, it).length === 0);
 }
 
 /** The next firewall may restart only when this one is as safe as it was before. */

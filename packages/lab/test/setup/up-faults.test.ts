@@ -146,7 +146,7 @@ step('U3 a member that was down before does not block a restart', async () => {
   await expect
     .poll(async () => (await fw1.client.status()).quorum, { timeout: 10_000 })
     .toBe(false);
-  for (const it of all) it.write(CONFIG, sharedFile(2));
+  for (const it of all) it.write(CONFIG, sharedFile(2, { more: 'capture: { gatherMs: 5 }\n' }));
   expect(await up(fw1)).toMatchObject({ actions: ['Restart raftwalld for capture.gatherMs'] });
   await up(fw2);
   await expectGreen(all);
