@@ -198,11 +198,11 @@ describe('layers', () => {
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });
 
-  it('the command line uses nothing of the daemon but its configuration, setup and host checks', () => {
+  it('the command line uses nothing of the daemon but its configuration, setup, host checks and includes', () => {
     const wrong = files.filter(
       ({ package: name, imports }) =>
         name === '@raftwall/cli' &&
-        imports.some((it) => /^@raftwall\/daemon(?!\/(config|setup|host-checks)$)/.test(it)),
+        imports.some((it) => /^@raftwall\/daemon(?!\/(config|setup|host-checks|rules)$)/.test(it)),
     );
     expect(wrong.map(({ path }) => path)).toEqual([]);
   });

@@ -103,7 +103,7 @@ export async function buildApp(given: AppDependencies): Promise<App> {
   addSnapshotRoutes(app, dependencies);
   addShutdownRoutes(app, dependencies);
   addEventRoutes(app, dependencies);
-  addTimelineRoutes(app, dependencies);
+  addTimelineRoutes(app, dependencies, access);
   addDocumentationRoutes(app, dependencies);
   await addDashboardRoutes(app, dependencies);
   return app;

@@ -1,4 +1,4 @@
-import type { StoppedSessions } from '@raftwall/replicator';
+import type { NodeStatus, StoppedSessions } from '@raftwall/replicator';
 import type { Timeline, TimelineQuery } from './timeline-port.ts';
 
 /** One revision of the cluster settings. */
@@ -23,8 +23,6 @@ export interface SettingsResult {
   readonly revision: number;
   readonly changed: boolean;
   readonly committed: boolean;
-  /** Unconfirmed rules were undone, and no revision was made. */
-  readonly cancelled?: boolean;
   readonly sections: readonly string[];
   readonly differences: readonly SettingsDifference[];
   readonly warnings: readonly string[];
@@ -42,32 +40,74 @@ export interface SettingsPort {
   rollback(revision: number | undefined, by: string, isDryRun: boolean): Promise<SettingsResult>;
 }
 
-export interface RulesRequest {
-  readonly text: string;
-  readonly name?: string;
+/** How a change of the rules is made. */
+export interface RulesOptions {
   readonly confirmWithinSeconds?: number;
   readonly confirm?: boolean;
+  readonly force?: boolean;
+  readonly message?: string;
   readonly dryRun?: boolean;
 }
 
-/** The last two fields are present while the change needs a confirmation. */
+/** From `line` on, a text has the lines of `file` from `fileLine` on. Both count from 1. */
+export interface RulesOrigin {
+  readonly line: number;
+  readonly file: string;
+  readonly fileLine: number;
+}
+
+export interface RulesRequest extends RulesOptions {
+  readonly text: string;
+  readonly name?: string;
+  readonly origins?: readonly RulesOrigin[];
+}
+
+export interface RulesRollbackRequest extends RulesOptions {
+  readonly revision?: number;
+}
+
 export interface RulesResult extends SettingsResult {
+  /** Unconfirmed rules were undone, and no revision was made. */
+  readonly cancelled?: boolean;
+  /** Present while the change needs a confirmation. */
   readonly secondsLeft?: number;
-  readonly traffic?: readonly (StoppedSessions & { readonly node: string })[];
+  readonly traffic?: readonly (Pick<
+    StoppedSessions,
+    'sessions' | 'stopped' | 'servers' | 'error'
+  > & { readonly node: string })[];
+  /** How the kernels differ from the confirmed ruleset. */
+  readonly drift?: readonly {
+    readonly members: readonly string[];
+    readonly lines: readonly string[];
+  }[];
+}
+
+export interface RulesRevision extends Omit<SettingsView, 'sections' | 'hasRules'> {
+  readonly message: string | null;
+}
+
+/** The files that firewalls can include from their own disks. */
+export interface LocalRulesFiles {
+  readonly directory: string;
+  /** Below the directory, on any reachable firewall. */
+  readonly files: readonly string[];
 }
 
 export interface RulesView {
   readonly revision: number;
   /** null if that revision has no ruleset. */
   readonly text: string | null;
-  readonly unconfirmed: { readonly by: string; readonly secondsLeft: number } | null;
+  readonly unconfirmed: NonNullable<NodeStatus['unconfirmedRules']> | null;
 }
 
 /** The changes reject with a `RefusalError`. */
 export interface RulesPort {
   /** @param revision default: the newest */
   show(revision: number | undefined): Promise<RulesView>;
+  history(): readonly RulesRevision[];
+  localFiles(): Promise<LocalRulesFiles>;
   apply(request: RulesRequest, by: string): Promise<RulesResult>;
+  rollback(request: RulesRollbackRequest, by: string): Promise<RulesResult>;
   confirm(by: string): Promise<RulesResult>;
   cancel(): Promise<RulesResult>;
 }

@@ -43,6 +43,7 @@ export const PROBLEM_KINDS = {
   'body-too-large': { status: 413, title: 'The body is too large' },
   'unsupported-media-type': { status: 415, title: 'Unsupported media type' },
   'invalid-rules': { status: 422, title: 'A firewall cannot load the rules' },
+  'rules-returned': { status: 409, title: 'The new rules were undone' },
   'no-pending-rules': { status: 409, title: 'No rules wait for a confirmation' },
   'invalid-settings': { status: 422, title: 'The settings are invalid' },
   'rate-limited': { status: 429, title: 'Too many requests' },

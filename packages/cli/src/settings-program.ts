@@ -29,7 +29,7 @@ export function addConfig(add: Add, choose: Choose): void {
   below(
     parent,
     'diff <file>',
-    'check cluster settings or an nftables file on all members, and show what they would change',
+    'check cluster settings on all members, and show what they would change',
   ).action((file: string, _options, command: Command) => send(file, { dryRun: true }, command));
   below(
     parent,
@@ -44,7 +44,7 @@ export function addConfig(add: Add, choose: Choose): void {
   below(
     parent,
     'rollback [revision]',
-    'return to an earlier revision of the cluster settings and the rules (default: undo the last change); with 0, each member uses its own raftwall.yaml again',
+    'return to an earlier revision of the cluster settings (default: undo their last change); with 0, each member uses its own raftwall.yaml again',
   )
     .option('--dry-run', 'show the changes, and make none')
     .option(...yesOption)

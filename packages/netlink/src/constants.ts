@@ -25,7 +25,7 @@ export const CONNTRACKD_TABLE = 'raftwall_conntrackd';
 /** The tables with the steering rules, and their families. */
 export const STEERING_TABLE = 'raftwall_steering';
 export const STEERING_FAMILIES: readonly number[] = [NFPROTO_NETDEV, AF_INET, AF_INET6];
-/** The tables, of the families ip and ip6, that count packets during a planned move. */
+/** The tables, of the families ip and ip6, that count packets during a planned move or a change of the rules. One of the family inet counts VRRP adverts. */
 export const DRILL_TABLE = 'raftwall_drill';
 /** For a moment, it has the sets of a ruleset that is being checked. It has no rules. */
 export const SCRATCH_TABLE = 'raftwall_scratch';

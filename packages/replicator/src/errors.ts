@@ -65,6 +65,7 @@ export type RefusalCode =
   | 'invalid-settings'
   | 'invalid-rules'
   | 'no-pending-rules'
+  | 'rules-returned'
   | 'incomplete'
   | 'busy'
   | 'unsupported';

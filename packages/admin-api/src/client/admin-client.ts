@@ -21,9 +21,12 @@ import type {
 } from '@raftwall/replicator';
 import type {
   ChartSample,
+  LocalRulesFiles,
   MemberReport,
   RulesRequest,
   RulesResult,
+  RulesRevision,
+  RulesRollbackRequest,
   RulesView,
   SettingsResult,
   SettingsView,
@@ -382,6 +385,21 @@ export class AdminClient {
   async applyRules(body: RulesRequest): Promise<RulesResult> {
     const request = { method: 'POST', path: '/v1/rules/apply', body } as const;
     return (await this.#object(request)) as unknown as RulesResult;
+  }
+
+  async rollBackRules(body: RulesRollbackRequest): Promise<RulesResult> {
+    const request = { method: 'POST', path: '/v1/rules/rollback', body } as const;
+    return (await this.#object(request)) as unknown as RulesResult;
+  }
+
+  /** Oldest first. */
+  async rulesHistory(): Promise<readonly RulesRevision[]> {
+    return (await this.#array(soon('/v1/rules/history'))) as RulesRevision[];
+  }
+
+  async localRulesFiles(): Promise<LocalRulesFiles> {
+    const request = soon('/v1/rules/local-files', AbortSignal.timeout(SILENCE_MS_MAX));
+    return (await this.#object(request)) as unknown as LocalRulesFiles;
   }
 
   /** Keeps the unconfirmed rules, or returns from them. */

@@ -25,7 +25,11 @@ export type {
 } from '@raftwall/replicator';
 export type {
   ChartSample,
+  LocalRulesFiles,
   MemberReport,
+  RulesOptions,
+  RulesOrigin,
+  RulesRequest,
   RulesResult,
   SettingsResult,
   SettingsView,
@@ -54,6 +58,6 @@ export { FetchTransport } from './fetch-transport.ts';
 export { groupedAdvice } from './grouped-advice.ts';
 export { groupedProblems } from './grouped-problems.ts';
 export { type ClientTarget, NodeTransport } from './node-transport.ts';
-export { confirmSeconds, rulesBytesMax } from './rules-limits.ts';
+export { confirmSeconds, messageLengthMax, rulesBytesMax } from './rules-limits.ts';
 export type { Transport } from './transport.ts';
 export * from './verdict-view.ts';

@@ -25,7 +25,7 @@ const RollbackSchema = Type.Object(
       Type.Integer({
         minimum: 0,
         description:
-          'Default: the one before the newest, or the newest while firewalls run unconfirmed rules. 0 returns to the files.',
+          'Default: the one before the last change of the settings. 0 returns to the files.',
       }),
     ),
     dryRun: Type.Optional(Type.Boolean()),
@@ -41,7 +41,7 @@ export const ResultSchema = Type.Object(
     }),
     committed: Type.Boolean(),
     cancelled: Type.Optional(
-      Type.Boolean({ description: 'Unconfirmed rules were undone, and no revision was made.' }),
+      Type.Boolean({ description: 'Only `POST /v1/rules/cancel` sets it.' }),
     ),
     sections: Type.Array(Type.String(), {
       description: 'Those that come from the log after the change.',
@@ -109,7 +109,7 @@ export function addSettingsRoutes(app: App, { settings }: RouteContext, access: 
       config: { role: 'admin' },
       schema: {
         operationId: 'rollBackSettings',
-        summary: 'Commit an earlier revision of the cluster settings again',
+        summary: 'Commit the cluster settings of an earlier revision again; the rules stay',
         body: RollbackSchema,
         response,
       },
@@ -124,7 +124,7 @@ export function addSettingsRoutes(app: App, { settings }: RouteContext, access: 
     {
       schema: {
         operationId: 'listSettingsRevisions',
-        summary: 'The last 20 revisions of the cluster settings that this node has, oldest first',
+        summary: 'The changes of the cluster settings among the last 20 revisions, oldest first',
         response: { 200: Type.Array(RevisionSchema) },
       },
     },

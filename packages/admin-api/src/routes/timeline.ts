@@ -1,4 +1,6 @@
 import { Type } from '@sinclair/typebox';
+import { type Access, requesterOf } from '../access.ts';
+import { includesRole } from '../auth.ts';
 import type { Timeline, TimelineEvent, TimelineMember } from '../timeline-port.ts';
 import type { App } from '../type-provider.ts';
 import type { RouteContext } from './route-context.ts';
@@ -37,7 +39,7 @@ const EventSchema = Type.Object({
   ),
   message: Type.String({ description: 'Plain text.' }),
   sample: Type.Array(Type.String(), {
-    description: 'A few of the deleted connections or changed rules.',
+    description: 'A few of the deleted connections or changed rules. A reader gets no rules.',
   }),
   details: Type.Record(
     Type.String(),
@@ -77,7 +79,7 @@ const TimelineSchema = schemaOf<Timeline>()(
 const empty: Timeline = { events: [], truncated: false, members: [], warnings: [] };
 
 /** `GET /v1/timeline`. */
-export function addTimelineRoutes(app: App, { timeline }: RouteContext): void {
+export function addTimelineRoutes(app: App, { timeline }: RouteContext, access: Access): void {
   app.get(
     '/v1/timeline',
     {
@@ -88,9 +90,21 @@ export function addTimelineRoutes(app: App, { timeline }: RouteContext): void {
         response: { 200: TimelineSchema },
       },
     },
-    async ({ query }, reply) => {
-      const { sinceMs = 0, untilMs = Number.MAX_SAFE_INTEGER, limit = limitDefault } = query;
-      return reply.send((await timeline?.({ sinceMs, untilMs, limit })) ?? empty);
+    async (request, reply) => {
+      const {
+        sinceMs = 0,
+        untilMs = Number.MAX_SAFE_INTEGER,
+        limit = limitDefault,
+      } = request.query;
+      const found = (await timeline?.({ sinceMs, untilMs, limit })) ?? empty;
+      const mayReadRules = includesRole(requesterOf(access, request)?.role ?? 'reader', 'operator');
+      return reply.send(
+        mayReadRules ? found : { ...found, events: found.events.map(withoutRules) },
+      );
     },
   );
+}
+
+function withoutRules(event: TimelineEvent): TimelineEvent {
+  return event.kind === 'rules' ? { ...event, sample: [] } : event;
 }

@@ -20,6 +20,17 @@ const delivered = [
   { id: 'fw2', url: null, existed: false, error: 'no answer' },
 ];
 
+const rulesEvent = {
+  time: '2030-01-01T00:00:00.000Z',
+  atMs: 1,
+  node: 'fw1',
+  kind: 'rules',
+  severity: 'info',
+  message: 'The rules changed.',
+  sample: ['added: tcp dport 22 accept'],
+  details: {},
+} as const;
+
 export interface ApiUnderTest {
   readonly app: App;
   readonly node: FakeNode;
@@ -49,11 +60,19 @@ export async function apiUnderTest(limits: Partial<ApiLimits> = {}): Promise<Api
       history: () => [{ revision: 1, atMs: 1, by: 'a', summary: 'b', sections: { sets: null } }],
     },
     rules: {
-      show: async () => ({ revision: 1, text: '', unconfirmed: { by: 'a', secondsLeft: 5 } }),
+      show: async () => ({
+        revision: 1,
+        text: '',
+        unconfirmed: { by: 'a', message: null, secondsLeft: 5 },
+      }),
+      history: () => [{ revision: 1, atMs: 1, by: 'a', summary: 'b', message: 'c' }],
+      localFiles: async () => ({ directory: '/etc/raftwall/rules.d', files: ['local.nft'] }),
+      rollback: change,
       apply: change,
       confirm: change,
       cancel: change,
     },
+    timeline: async () => ({ events: [rulesEvent], truncated: false, members: [], warnings: [] }),
     node,
     registry: wholeRegistry(node).registry,
     limits: { ...DEFAULT_LIMITS, requestsPerSecondMax: 1e9, requestBurstMax: 1e9, ...limits },

@@ -10,7 +10,8 @@ const settleMs = 6_000;
 export const rules: Benchmark = {
   name: 'rules',
   title: 'A change of the ruleset',
-  method: `A pair replaces a table of ${ruleCount} rules. Both firewalls share this machine's cores.
+  method: `A pair replaces a table of ${ruleCount} rules. Both firewalls share this machine's cores, and forward no traffic, so no session is sampled.
+The table has an input chain, so the command waits for a VRRP advert.
 The target for \`raftwall rules apply --yes\` is three times the time of \`nft -f\` on one machine, plus a second.`,
   rows: [
     { key: 'nft', title: 'nft -f, ms' },
@@ -47,7 +48,8 @@ function rulesetOf(version: number): string {
     (_, at) => `ip saddr 10.${version % 256}.${at >> 8}.${at & 255} tcp dport ${at + 1} accept`,
   );
   return `table inet big\ndelete table inet big\ntable inet big {
-chain forward {\ntype filter hook forward priority 10;\n${lines.join('\n')}\n}\n}\n`;
+chain forward {\ntype filter hook forward priority 10;\n${lines.join('\n')}\n}
+chain input {\ntype filter hook input priority 10;\ntcp dport 23 drop\n}\n}\n`;
 }
 
 async function timeOf(work: () => Promise<unknown>): Promise<number> {

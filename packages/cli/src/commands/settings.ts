@@ -5,16 +5,9 @@ import type { CommandContext, Run } from '../context.ts';
 import { endedProtections } from '../ended-protections.ts';
 import { CommandError, UsageError } from '../errors.ts';
 import { EXIT, type ExitCode } from '../exit-codes.ts';
-import {
-  changeLines,
-  historyText,
-  outcomeLines,
-  rulesComment,
-  sectionsText,
-} from '../output/settings-text.ts';
+import { changeLines, historyText, outcomeLines, sectionsText } from '../output/settings-text.ts';
 import { jsonText } from '../output/table.ts';
 import { confirm } from '../questions.ts';
-import { isRuleset, nameOf } from './rules.ts';
 
 export interface ChangeOptions {
   readonly dryRun?: boolean;
@@ -33,12 +26,11 @@ export function sendSettings(file: string, options: ChangeOptions): Run {
         );
       },
     );
-    if (isRuleset(file, text)) {
-      if (!options.dryRun)
-        throw new CommandError(`${file} has nftables rules`, 'Load it with raftwall rules apply.');
-      const request = { text, name: nameOf(file), dryRun: true };
-      return await change(() => context.client.applyRules(request), options, context);
-    }
+    if (isRuleset(file, text))
+      throw new CommandError(
+        `${file} has nftables rules, and raftwall config deals with settings only`,
+        `Use raftwall rules ${options.dryRun ? 'diff' : 'apply'}.`,
+      );
     if (Buffer.byteLength(text) > FILE_BYTES_MAX)
       throw new CommandError(
         `${file} is larger than the limit of ${FILE_BYTES_MAX} bytes`,
@@ -54,7 +46,7 @@ export function sendSettings(file: string, options: ChangeOptions): Run {
 
 export function rollBack(revision: string | undefined, options: ChangeOptions): Run {
   return async (context) => {
-    const target = revision === undefined ? {} : { revision: numberOf(revision) };
+    const target = revision === undefined ? {} : { revision: revisionNumber(revision) };
     return await change(
       (dryRun) => context.client.rollBackSettings({ ...target, dryRun }),
       options,
@@ -66,21 +58,19 @@ export function rollBack(revision: string | undefined, options: ChangeOptions): 
 /** With a revision, it prints a file that `config apply` takes. */
 export function history(revision: string | undefined): Run {
   return async ({ client, terminal, json }) => {
-    const wanted = revision === undefined ? null : numberOf(revision);
+    const wanted = revision === undefined ? null : revisionNumber(revision);
     const all = await client.settingsHistory();
     const one = all.find((it) => it.revision === wanted);
     if (wanted !== null && one === undefined)
       throw new CommandError(
-        `the history has no revision ${wanted}`,
-        'List them with raftwall config history.',
+        `the history of the settings has no revision ${wanted}`,
+        'List them with raftwall config history. Those of the rules are in raftwall rules history.',
       );
     if (one === undefined) {
       await terminal.out(json ? jsonText(all) : historyText(all));
       return EXIT.done;
     }
-    const rules = one.hasRules ? (await client.rules(one.revision)).text : null;
-    const text = sectionsText(one.sections) + (rules === null ? '' : rulesComment(rules));
-    await terminal.out(json ? jsonText({ ...one, rules: rules ?? undefined }) : text);
+    await terminal.out(json ? jsonText(one) : sectionsText(one.sections));
     return EXIT.done;
   };
 }
@@ -101,7 +91,14 @@ async function change(
   return result.members.some(({ error }) => error !== null) ? EXIT.refused : EXIT.done;
 }
 
-function numberOf(revision: string): number {
+/** Whether a file has nftables rules, and not YAML. */
+function isRuleset(file: string, text: string): boolean {
+  const statement =
+    /^(?:#!\S*\bnft\b|[ \t]*(?:flush ruleset|(?:add )?table \w|include "|define \w+ *=))/m;
+  return file.endsWith('.nft') || statement.test(text);
+}
+
+export function revisionNumber(revision: string): number {
   if (!/^\d{1,15}$/.test(revision))
     throw new UsageError(`the revision ${JSON.stringify(revision)} is not a number`);
   return Number(revision);

@@ -1,20 +1,46 @@
 import { pluralText, type RulesResult } from '@raftwall/admin-api/client';
+import { differenceLines } from './settings-text.ts';
 
 type Traffic = NonNullable<RulesResult['traffic']>;
 
-/** The result of `rules apply`, or of its confirmation or cancellation. */
+/** The result of a change of the rules, or of its confirmation or cancellation. */
 export function rulesLines(result: RulesResult): string[] {
-  const { warnings, traffic, members, cancelled } = result;
+  const { warnings, traffic, drift = [] } = result;
   return [
+    ...drift.flatMap((it) => driftLines(it, 'This change replaces them')),
     ...warnings.map((it) => `warning: ${it}`),
     ...(traffic ? trafficLines(traffic) : []),
-    ...members.flatMap(({ id, reachable, error }) => {
-      if (error !== null) return `error: ${id}: ${error}`;
-      if (reachable || cancelled) return [];
-      return `${id} is unreachable and was not checked. It loads the confirmed rules when it returns.`;
-    }),
+    ...memberLines(result),
     outcomeOf(result),
   ];
+}
+
+/** The result of `rules diff`. */
+export function diffLines(result: RulesResult): string[] {
+  const { changed, differences, drift = [], warnings, members } = result;
+  const checkers = members.flatMap(({ id, reachable }) => (reachable ? id : [])).join(', ');
+  return [
+    ...differences.flatMap(differenceLines),
+    ...drift.flatMap((it) => driftLines(it, 'raftwall rules apply replaces them')),
+    ...warnings.map((it) => `warning: ${it}`),
+    ...memberLines(result),
+    changed ? `Checked on ${checkers}. Nothing was changed.` : outcomeOf(result),
+  ];
+}
+
+function driftLines(
+  { members, lines }: NonNullable<RulesResult['drift']>[number],
+  effect: string,
+): string[] {
+  return [`Changes outside raftwall on ${members.join(', ')}. ${effect}:`, ...lines, ''];
+}
+
+function memberLines({ members, cancelled }: RulesResult): string[] {
+  return members.flatMap(({ id, reachable, error }) => {
+    if (error !== null) return `error: ${id}: ${error}`;
+    if (reachable || cancelled) return [];
+    return `${id} is unreachable and was not checked. It loads the confirmed rules when it returns.`;
+  });
 }
 
 function outcomeOf({ revision, changed, committed, cancelled, secondsLeft }: RulesResult): string {

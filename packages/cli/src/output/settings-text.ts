@@ -2,7 +2,6 @@ import type { SettingsResult, SettingsView } from '@raftwall/admin-api/client';
 import { structuredPatch } from 'diff';
 import { stringify } from 'yaml';
 import { endedProtections } from '../ended-protections.ts';
-import { rulesLines } from './rules-text.ts';
 import { table } from './table.ts';
 
 /** The time of a diff grows with the square of this. Beyond it, both versions are printed whole. */
@@ -16,14 +15,13 @@ export function sectionsText(sections: SettingsView['sections']): string {
   return stringify(Object.assign({}, ...parts));
 }
 
-/** As comments, so that the settings file stays valid. */
-export function rulesComment(rules: string): string {
-  return `# The rules of this revision:\n${rules.replace(/^(?=.*\n)/gm, '#   ')}`;
-}
-
 export function historyText(history: readonly SettingsView[]): string {
   if (history.length === 0)
     return 'No cluster settings have been applied. Each member runs its own file.\n';
+  return historyTable(history);
+}
+
+export function historyTable(history: readonly Omit<SettingsView, 'sections'>[]): string {
   const rows = history.map(({ revision, atMs, by, summary }) => [
     String(revision),
     new Date(atMs).toISOString().replace(/\.\d+/, ''),
@@ -40,14 +38,14 @@ export function changeLines(result: SettingsResult): string[] {
   ];
 }
 
-function differenceLines({
+export function differenceLines({
   section,
   members,
   before,
   after,
 }: SettingsResult['differences'][number]): string[] {
   const textOf = (value: unknown): string => {
-    if (section === 'rules') return String(value);
+    if (section.startsWith('rules')) return String(value);
     return value === null ? '' : stringify(value);
   };
   const [old, next] = [textOf(before), textOf(after)];
@@ -66,7 +64,6 @@ function differenceLines({
 
 export function outcomeLines(result: SettingsResult): string[] {
   const { revision, changed, committed, sections, members, differences } = result;
-  if (result.cancelled) return rulesLines(result);
   if (!changed) return [`No change: these are the settings of revision ${revision}.`];
   const done = members
     .flatMap(({ id, reachable, error }) => (reachable && error === null ? id : []))

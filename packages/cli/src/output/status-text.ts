@@ -52,6 +52,7 @@ export function statusText(
     ...coverageEntry(status, paint),
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
     ...sharedEntries(status, paint),
+    ...unconfirmedEntry(status),
   ];
   const names = summaryNames(status);
   const shown = entries.filter(([name]) => view !== 'summary' || names.includes(name));
@@ -62,7 +63,7 @@ export function statusText(
 function summaryNames({ ready, witness, members, restore }: NodeStatus): string[] {
   const interfaces = members.flatMap(({ paths }) => paths?.interfaces ?? []);
   return [
-    ...['node', 'coverage', 'routing', 'steering', 'flows', 'sync'],
+    ...['node', 'coverage', 'routing', 'steering', 'flows', 'sync', 'rules'],
     ...(ready || witness ? [] : ['ready']),
     ...(interfaces.every(({ state }) => state === 'works') ? [] : ['paths']),
     ...(restore?.outcome === 'not-needed' ? [] : ['last boot']),
@@ -145,6 +146,13 @@ function kernelSide(status: NodeStatus, paint: Paint): [string, string][] {
     ...restoreEntry(status),
     ['kernel', kernelText(status)],
   ];
+}
+
+function unconfirmedEntry({ unconfirmedRules }: NodeStatus): [string, string][] {
+  if (!unconfirmedRules) return [];
+  const { by, message, secondsLeft } = unconfirmedRules;
+  const change = `unconfirmed change by ${by}${message === null ? '' : ` ("${message}")`}`;
+  return [['rules', `${change}, undone in ${secondsLeft} s without raftwall rules confirm`]];
 }
 
 function sharedEntries({ settings, sets = [] }: NodeStatus, paint: Paint): [string, string][] {

@@ -15,7 +15,7 @@ import type { Logger } from '../runtime/logger.ts';
 /** Removes the nftables tables of an earlier run. A crash or a saved ruleset leaves them. Steering goes on through a restart. */
 export async function removeStaleTables(logger: Logger, steers: boolean): Promise<void> {
   const tables = [
-    ...[OWN_TABLE, CONNTRACKD_TABLE].map((name) => ({ name, family: NFPROTO_INET })),
+    ...[OWN_TABLE, CONNTRACKD_TABLE, DRILL_TABLE].map((name) => ({ name, family: NFPROTO_INET })),
     ...[AF_INET, AF_INET6].map((family) => ({ name: DRILL_TABLE, family })),
     ...(steers ? [] : STEERING_FAMILIES).map((family) => ({ name: STEERING_TABLE, family })),
   ];

@@ -1,4 +1,7 @@
-import { formats, type StoppedSessions, type Topic, topic } from '@raftwall/replicator';
+import type { LocalRulesFiles } from '@raftwall/admin-api';
+import { formats, type Topic, topic } from '@raftwall/replicator';
+import type { Decision } from './decisions.ts';
+import type { Findings } from './evidence/findings.ts';
 import type { RulesChange } from './rules-keeper.ts';
 
 /** The answer to a step of a change. */
@@ -23,6 +26,18 @@ export interface LoadRequest {
   readonly isJudged: boolean;
 }
 
+export interface WatchRequest {
+  readonly id: string;
+  readonly isForced: boolean;
+  /** Without such a chain, the change cannot block VRRP or a routing protocol, and nobody waits for an advert. */
+  readonly filtersOwnPackets: boolean;
+}
+
+export interface IncludesResult extends Pick<StepResult, 'errors'> {
+  /** A packed list of `LocalFile`; null from a member that loads no rules. */
+  readonly files: string | null;
+}
+
 /** A change that a firewall runs, and that is not confirmed. */
 export interface Unconfirmed extends Omit<RulesChange, 'ruleset'> {
   readonly id: string;
@@ -34,16 +49,22 @@ function json<Request, Answer>(name: string): Topic<Request, Answer> {
   return topic(name, formats.json(), formats.json());
 }
 
-/** The steps of a change. They need no quorum, and each but the first names the change by its id. */
+/** The steps of a change. They need no quorum, and those after `check` name the change by its id. */
 export const rulesTopics = {
+  listing: json<null, LocalRulesFiles>('rules-listing'),
+  includes: json<RulesChange['ruleset'], IncludesResult>('rules-includes'),
+  /** Release 0.6.0 has another name for it, so it cannot begin a change, which would have no evidence. */
   check: json<{ readonly change: RulesChange; readonly isDryRun: boolean }, CheckResult>(
-    'rules-check',
+    'rules-prepare',
   ),
-  /** Chooses the live sessions by which the change is judged. */
-  sample: json<string, true>('rules-sample'),
+  /** Measures what works before the change. */
+  watch: json<WatchRequest, true>('rules-watch'),
   load: json<LoadRequest, StepResult>('rules-load'),
-  judge: json<string, StoppedSessions>('rules-judge'),
+  judge: json<{ readonly id: string; readonly isLoaded: boolean }, Findings>('rules-judge'),
+  decide: json<{ readonly id: string; readonly decision: Decision }, Decision>('rules-decide'),
   cancel: json<string, StepResult>('rules-cancel'),
+  /** Follows a cancellation. */
+  end: json<string, true>('rules-end'),
   state: json<null, { readonly unconfirmed: Unconfirmed | null }>('rules-state'),
   fetch: json<string, RulesChange['ruleset']>('rules-fetch'),
 } as const;

@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { deflateRaw, inflateRaw } from 'node:zlib';
-import { rulesBytesMax } from '@raftwall/admin-api/client';
+import { type RulesOrigin, rulesBytesMax } from '@raftwall/admin-api/client';
 import type { SettingsRevision } from '@raftwall/replicator';
 
 /** An nftables file, as members send it and as the log has it. */
@@ -9,8 +9,13 @@ export interface Ruleset {
   readonly id: string;
   /** The file's name in messages. */
   readonly name: string;
-  /** Deflated, in Base64. */
+  /** Deflated, in Base64. It has the text of all includes, apart from those of rules.d. */
   readonly data: string;
+  /** Missing if the text is one file. */
+  readonly origins?: readonly RulesOrigin[] | undefined;
+  /** Its `LocalFiles`, packed as `data` is. */
+  readonly local?: string | undefined;
+  readonly message?: string | undefined;
 }
 
 /** It fits into one call between members. No file of 1 MiB is longer. */
@@ -21,11 +26,14 @@ export async function pack(text: string): Promise<string> {
   return (await promisify(deflateRaw)(text.replace(/\n$/, ''))).toString('base64');
 }
 
+export async function unpack(packed: string, bytesMax: number): Promise<string> {
+  const bytes = Buffer.from(packed, 'base64');
+  return `${await promisify(inflateRaw)(bytes, { maxOutputLength: bytesMax })}\n`;
+}
+
 /** @returns an empty text for no ruleset */
 export async function textOf(ruleset: Pick<Ruleset, 'data'> | null): Promise<string> {
-  if (ruleset === null) return '';
-  const bytes = Buffer.from(ruleset.data, 'base64');
-  return `${await promisify(inflateRaw)(bytes, { maxOutputLength: rulesBytesMax })}\n`;
+  return ruleset === null ? '' : await unpack(ruleset.data, rulesBytesMax);
 }
 
 const parsed = new WeakMap<SettingsRevision, Ruleset>();

@@ -20,6 +20,8 @@ export class PlacedError extends Error {
 
 /** As in nft's scanner: a comment, a continued line, a string, a word, or one of the signs that matter here. */
 const token = /#[^\n]*|\\\n|"[^"]*"|[A-Za-z_.][\w./-]*|[{};\n"\0]/g;
+/** After a continued line, nft skips a comment with its line end. */
+const stringOrComment = /(?:[ \t]|\\\n)*"|[ \t]*\\\n(?:[ \t]|\\\n)*#/y;
 const includeArgument = /(?:[ \t]|\\\n)*("[^"\n]+")/y;
 
 /**
@@ -38,6 +40,8 @@ export function* statementsOf(text: string): Generator<Statement> {
     if (found.startsWith('#') || found.startsWith('\\')) continue;
     if (found === '"') throw new PlacedError(index, 'the quotation mark is not closed');
     if (found === '\0') throw new PlacedError(index, 'this is not a text file');
+    if (isJoinedInclude(text, found, tokens.lastIndex))
+      throw new PlacedError(index, 'include needs a space before it');
     if (found === 'include') {
       const include = includeAt(text, index);
       tokens.lastIndex = include.end;
@@ -61,6 +65,13 @@ export function* statementsOf(text: string): Generator<Statement> {
 
 export function withoutComments(text: string): string {
   return text.replace(/("[^"]*")|#[^\n]*/g, '$1');
+}
+
+/** nft ends a number or an address at any letter, so it reads `0xfinclude "FILE"` as an include. No other name comes just before a string. */
+function isJoinedInclude(text: string, word: string, end: number): boolean {
+  if (word === 'include' || !word.endsWith('include')) return false;
+  stringOrComment.lastIndex = end;
+  return stringOrComment.test(text);
 }
 
 function includeAt(text: string, start: number): Statement {

@@ -45,9 +45,30 @@ export class RevisionLog {
     return sorted.map(({ id, reachable }) => ({ id, reachable, error: null }));
   }
 
+  get node(): string {
+    return this.#dependencies.node.status().node;
+  }
+
+  /** The members that are no witnesses, reachable or not. */
+  get firewalls(): string[] {
+    return this.#dependencies.node.status().members.flatMap((it) => (it.witness ? [] : it.id));
+  }
+
+  /** The steps of a change of the rules differ between releases. @throws {RefusalError} During a rolling upgrade. */
+  requireOneRelease(): void {
+    const { members } = this.#dependencies.node.status();
+    const known = members.filter(({ version }) => version !== null);
+    if (new Set(known.map(({ version }) => version!.split('.', 2).join())).size <= 1) return;
+    const versions = known.map(({ id, version }) => `${id} runs ${version}`).join(', ');
+    throw new RefusalError(
+      'unsupported',
+      `the rules cannot be changed until all members run the same release: ${versions}`,
+    );
+  }
+
   /** A requester of the API, as the history names it. */
   authorOf(requester: string): string {
-    return `${requester} on ${this.#dependencies.node.status().node}`;
+    return `${requester} on ${this.node}`;
   }
 
   /** Each request makes work for all members, which the API's time budget does not see. */
@@ -76,12 +97,11 @@ export class RevisionLog {
     return this.history().at(-1);
   }
 
-  /** Commits the revision after `base`, and waits until the reachable members run it. */
-  async commit(
+  /** Commits the revision after `base`. @returns its number */
+  async append(
     base: SettingsRevision | undefined,
     { by, summary, sections, ruleset }: NewRevision,
-    members: SettingsResult['members'],
-  ): Promise<Pick<SettingsResult, 'revision' | 'committed' | 'members'>> {
+  ): Promise<number> {
     const { log } = this.#dependencies;
     const revision = (base?.revision ?? 0) + 1;
     const isFirst = await log.commitSettings({
@@ -97,16 +117,14 @@ export class RevisionLog {
         'busy',
         'another change of the cluster settings came first, so this one was not made',
       );
+    return revision;
+  }
+
+  /** Waits until the reachable members run the newest revision. @returns their errors; one that did not answer is missing */
+  followed(members: SettingsResult['members']): Promise<ReadonlyMap<string, string | null>> {
     const reachable = members.flatMap((it) => (it.reachable ? it.id : []));
-    const errors = await log
+    return this.#dependencies.log
       .ask<string | null>(reachable, followTopic, null)
-      .catch(() => new Map<string, null>());
-    const errorOf = (id: string): string | null =>
-      errors.has(id) ? (errors.get(id) ?? null) : 'it has not confirmed the change';
-    return {
-      revision,
-      committed: true,
-      members: members.map((it) => (it.reachable ? { ...it, error: errorOf(it.id) } : it)),
-    };
+      .catch(() => new Map());
   }
 }

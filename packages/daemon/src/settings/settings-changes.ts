@@ -10,16 +10,15 @@ import { offLoop } from '../config/config-thread.ts';
 import { ConfigError } from '../config/fault.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import { type Sections, sectionNames, sectionsOf } from '../config/settings.ts';
-import { type Ruleset, rulesetOf, textOf } from '../managed-rules/ruleset.ts';
+import { rulesetOf } from '../managed-rules/ruleset.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { grouped, lines } from '../runtime/member-lines.ts';
 import type { RevisionLog } from './revision-log.ts';
-import { differencesOf, type RulesChanges } from './rules-changes.ts';
 import { type RunningConfig, settingsOf } from './running-config.ts';
 
 export interface SettingsChangesDependencies {
   readonly revisions: RevisionLog;
-  readonly rules: RulesChanges;
+  readonly unconfirmedRules: () => { readonly by: string } | null;
   readonly log: SharedLog;
   readonly running: RunningConfig;
   /** @returns warnings @throws {Error} If this machine cannot run the configuration. */
@@ -28,8 +27,6 @@ export interface SettingsChangesDependencies {
 
 interface Change {
   readonly sections: Sections;
-  /** Without one, the rules stay. */
-  readonly ruleset?: Ruleset | null;
   readonly by: string;
   readonly action: string;
   readonly isDryRun: boolean;
@@ -54,7 +51,7 @@ export class SettingsChanges implements SettingsPort {
   }
 
   history(): readonly SettingsView[] {
-    return this.#dependencies.revisions.history().map(({ rules, ...it }) => ({
+    return settingsRevisions(this.#dependencies.revisions.history()).map(({ rules, ...it }) => ({
       ...it,
       ...settingsOf(it),
       ...(rules !== undefined && { hasRules: true }),
@@ -98,35 +95,36 @@ export class SettingsChanges implements SettingsPort {
     by: string,
     isDryRun: boolean,
   ): Promise<SettingsResult> {
-    const { revisions, rules } = this.#dependencies;
-    // Unconfirmed rules are the last change.
-    const cancelled = wanted === undefined ? await rules.cancelIfPending(isDryRun) : null;
-    if (cancelled !== null) return cancelled;
+    const { revisions } = this.#dependencies;
     const base = await revisions.newest();
-    if (base === undefined)
-      throw invalid('No cluster settings have been applied, so the files are in force');
-    const revision = wanted ?? base.revision - 1;
     const history = revisions.history();
+    const last = settingsRevisions(history).at(-1);
+    const unconfirmed = this.#dependencies.unconfirmedRules();
+    if (wanted === undefined && unconfirmed !== null)
+      throw invalid(
+        `The rules of ${unconfirmed.by} are not confirmed. To undo them, use raftwall rules cancel. To roll the settings back, name the revision`,
+      );
+    if (base === undefined || (wanted === undefined && last === undefined))
+      throw invalid(
+        'The history has no change of the cluster settings, so the files are in force. For the rules, use raftwall rules cancel or raftwall rules rollback',
+      );
+    const revision = wanted ?? last!.revision - 1;
     const target = history.find((it) => it.revision === revision);
     if (revision !== 0 && target === undefined)
       throw invalid(
         `There is no revision ${revision}. The history has ${history[0]?.revision} to ${base.revision}, and 0 means the files`,
       );
-    const ruleset = rulesetOf(target);
-    const result = await this.#change(base, {
-      sections: settingsOf(target).sections,
-      ruleset,
-      by,
-      action: `rollback to ${revision}`,
-      isDryRun,
-    });
-    if (ruleset !== null || base.rules === undefined) return result;
-    const kept = `Revision ${revision} has no ruleset, so the rules stay as they are.`;
+    const { sections } = settingsOf(target);
+    const action = `rollback to ${revision}`;
+    const result = await this.#change(base, { sections, by, action, isDryRun });
+    if (base.rules === undefined) return result;
+    const kept =
+      'The rules stay as they are. To undo a change of them, use raftwall rules rollback.';
     return { ...result, warnings: [...result.warnings, kept] };
   }
 
   async #change(base: SettingsRevision | undefined, change: Change): Promise<SettingsResult> {
-    const { revisions, rules } = this.#dependencies;
+    const { revisions } = this.#dependencies;
     const { sections, action, isDryRun } = change;
     const before = settingsOf(base);
     if (JSON.stringify(sections).length > sectionsBytesMax)
@@ -149,23 +147,18 @@ export class SettingsChanges implements SettingsPort {
       warnings: lines(results, (it) => it.warnings),
       members,
     };
-    const by = revisions.authorOf(change.by);
-    const ruleset = rulesetOf(base);
-    if (change.ruleset && (await textOf(change.ruleset)) !== (await textOf(ruleset))) {
-      const prefix = [`${action}:`, ...changedNames.map((it) => `${it},`)].join(' ');
-      const proposal = { base, ruleset: change.ruleset, sections, by, action: prefix };
-      const ofRules = await (isDryRun ? rules.preview(proposal) : rules.commit(proposal));
-      const difference = await differencesOf(proposal, ofRules.members);
-      return {
-        ...ofRules,
-        differences: [...result.differences, ...difference],
-        warnings: [...result.warnings, ...ofRules.warnings],
-      };
-    }
     if (isDryRun || !result.changed) return result;
-    const summary = `${action}: ${changedNames.join(', ')}`;
-    const revision = { by, summary, sections, ruleset };
-    return { ...result, ...(await revisions.commit(base, revision, members)) };
+    const revision = await revisions.append(base, {
+      by: revisions.authorOf(change.by),
+      summary: `${action}: ${changedNames.join(', ')}`,
+      sections,
+      ruleset: rulesetOf(base),
+    });
+    const errors = await revisions.followed(members);
+    const errorOf = (id: string): string | null =>
+      errors.has(id) ? (errors.get(id) ?? null) : 'it has not confirmed the change';
+    const followers = members.map((it) => (it.reachable ? { ...it, error: errorOf(it.id) } : it));
+    return { ...result, revision, committed: true, members: followers };
   }
 
   async #askAll(
@@ -202,6 +195,11 @@ export class SettingsChanges implements SettingsPort {
       return { errors: messageOf(error).split('\n'), warnings: [], differences: [] };
     }
   }
+}
+
+/** The others have changed only the rules. */
+function settingsRevisions(history: readonly SettingsRevision[]): SettingsRevision[] {
+  return history.filter((it, at) => it.sections !== (history[at - 1]?.sections ?? '{}'));
 }
 
 function invalid(message: string): RefusalError {

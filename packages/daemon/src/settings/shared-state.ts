@@ -16,7 +16,9 @@ import { setName } from '../config/set-options.ts';
 import { setChangesName, setPositionsName } from '../config/state-names.ts';
 import type { Host } from '../host/host.ts';
 import type { ManagedRules } from '../managed-rules/managed-rules.ts';
+import { PendingChange } from '../managed-rules/pending-change.ts';
 import { RulesRollout } from '../managed-rules/rules-rollout.ts';
+import { rulesetOf } from '../managed-rules/ruleset.ts';
 import type { Logger } from '../runtime/logger.ts';
 import { checkSets } from '../sets/kernel-sets.ts';
 import { ReplicatedSets } from '../sets/replicated-sets.ts';
@@ -40,6 +42,8 @@ const restoreMsMax = 20_000;
 /** What the log holds for this machine beside the flows: the cluster settings with the rules, and the sets. */
 export class SharedState {
   readonly sets: ReplicatedSets;
+  readonly pendingRules: PendingChange;
+  readonly #rollout: RulesRollout;
   readonly #dependencies: SharedStateDependencies;
   readonly #log: SharedLog;
   readonly #host: HostSettings | null;
@@ -63,13 +67,24 @@ export class SharedState {
       { member, logger, log: this.#log },
     );
     this.sets.watch(setsOf(running.current));
+    const reachable = (): readonly string[] => this.#connected;
+    this.#rollout = new RulesRollout({
+      calls: { ask: (...call) => member.parts.calls.ask(...call) },
+      reachable,
+    });
+    this.pendingRules = new PendingChange({
+      ask: () => this.#rollout.unconfirmed(),
+      reachable,
+      confirmed: () => rulesetOf(this.#newest)?.id,
+    });
   }
 
-  get status(): Pick<NodeStatus, 'settings' | 'sets'> {
+  get status(): Pick<NodeStatus, 'settings' | 'sets' | 'unconfirmedRules'> {
     const { revision, sections } = this.#dependencies.running.settings;
     return {
       settings: { revision, sections: Object.keys(sections) },
       sets: this.sets.status,
+      unconfirmedRules: this.pendingRules.status,
     };
   }
 
@@ -89,7 +104,10 @@ export class SharedState {
   }
 
   /** From now on this node checks settings for the others too. */
-  serveChanges(node: AdminPort): { settings: SettingsChanges; rules: RulesChanges } {
+  serveChanges(
+    node: AdminPort,
+    warn: (message: string) => void,
+  ): { settings: SettingsChanges; rules: RulesChanges } {
     const { running, member } = this.#dependencies;
     const { state } = member.dependencies;
     const log = this.#log;
@@ -102,12 +120,17 @@ export class SharedState {
       return this.#error;
     };
     const revisions = new RevisionLog({ node, log, follow, history: () => state.settings });
-    const rollout = new RulesRollout({
-      calls: member.parts.calls,
-      reachable: () => this.#connected,
-    });
-    const rules = new RulesChanges({ revisions, rollout, featureLevel: () => state.featureLevel });
-    return { settings: new SettingsChanges({ revisions, rules, running, check, log }), rules };
+    const unconfirmed = (): PendingChange['status'] => this.pendingRules.status;
+    return {
+      settings: new SettingsChanges({
+        revisions,
+        running,
+        check,
+        log,
+        unconfirmedRules: unconfirmed,
+      }),
+      rules: new RulesChanges({ revisions, rollout: this.#rollout, unconfirmed, warn }),
+    };
   }
 
   /** systemd starts keepalived and the routing daemons when the node is up. After a boot, the kernel needs its flows and sets before that. */
@@ -134,6 +157,7 @@ export class SharedState {
     const { running, member, rules } = this.#dependencies;
     this.#host?.poll();
     rules.poll();
+    this.pendingRules.poll();
     if (member.isCaughtUp) void running.follow(this.#newest);
     void this.sets.poll();
   }

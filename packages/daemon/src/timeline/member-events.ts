@@ -55,7 +55,8 @@ export class MemberEvents {
     const { settings } = this.#member.dependencies.state;
     if (settings.at(-1) === this.#revision) return;
     this.#revision = settings.at(-1);
-    for (const { revision, atMs, by, summary } of settings) {
+    for (const [at, { revision, atMs, by, summary, rules }] of settings.entries()) {
+      const subject = rules === settings[at - 1]?.rules ? 'cluster settings' : 'rules';
       const [, author = by, node = this.#store.node] = /^(.*) on (\S+)$/.exec(by) ?? [];
       this.#store.add({
         kind: 'settings',
@@ -64,7 +65,7 @@ export class MemberEvents {
         isCopy: node !== this.#store.node,
         node,
         atMs,
-        message: `${authorText(author)} changed the cluster settings to revision ${revision} (${summary}).`,
+        message: `${authorText(author)} changed the ${subject} to revision ${revision} (${summary}).`,
         details: { revision, by: author },
       });
     }

@@ -25,7 +25,6 @@ import type { Host } from '../host/host.ts';
 import { isAlive } from '../kernel/host-probe.ts';
 import { NftSessionCounter } from '../kernel/session-counter.ts';
 import { UdpProbe, udpProbeDefaults } from '../kernel/udp-probe.ts';
-import { RulesEvidence } from '../managed-rules/evidence/rules-evidence.ts';
 import type { ManagedRules } from '../managed-rules/managed-rules.ts';
 import type { AddressChanges } from '../membership/address-changes.ts';
 import { BugReport } from '../operator/bug-report.ts';
@@ -37,6 +36,7 @@ import type { RunningConfig } from '../settings/running-config.ts';
 import type { SharedState } from '../settings/shared-state.ts';
 import { ClusterTimeline } from '../timeline/cluster-timeline.ts';
 import { trackedInterfaces } from '../vrrp/tracked-interfaces.ts';
+import { serveRulesChanges, warnOfRules } from './rules-changes.ts';
 import { unsavedFiles } from './unsaved-files.ts';
 import type { Member, Wiring } from './wiring.ts';
 
@@ -82,8 +82,11 @@ export class OperatorParts {
     const member = this.#member;
     const { calls } = member.parts;
     const share = new LoopShare();
-    const node = this.#makeAdmin(cluster, share);
-    const { settings, rules } = shared.serveChanges(node);
+    const judge = this.#makeJudge();
+    stops.push(async () => judge?.stop());
+    const node = this.#makeAdmin(cluster, share, judge);
+    serveRulesChanges(this.#wiring, { ...cluster, member, host: this.#host, judge, node });
+    const { settings, rules } = shared.serveChanges(node, (it) => warnOfRules(this.#wiring, it));
     const { counters, table } = member.dependencies;
     metrics.observe({
       node,
@@ -182,6 +185,7 @@ export class OperatorParts {
   #makeAdmin(
     { tcp, shared, running, rules, master, drainStore, addresses }: ClusterParts,
     share: LoopShare,
+    judge: TrafficJudge | undefined,
   ): Admin {
     const { certificates, config, joinGate, logger, moveBars, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
@@ -210,9 +214,6 @@ export class OperatorParts {
     });
     this.comparison = comparison;
     stops.push(() => comparison.stop());
-    const judge = this.#makeJudge();
-    stops.push(async () => judge?.stop());
-    new RulesEvidence().serve(member.parts.calls, judge);
     rules.serve(member.parts.calls, (event) => timeline.store.add(event));
     const options = adminOptions(() =>
       withDeclaredInterval(config(), this.#host?.vrrp.lastConf() ?? null),

@@ -18,6 +18,8 @@ export interface VrrpInstance extends Tracker {
   readonly state: 'MASTER' | 'BACKUP';
   readonly priority: number;
   readonly version: number;
+  /** `virtual_router_id`. Missing if it is not set. */
+  readonly routerId?: number;
   /** `advert_int` as written. */
   readonly writtenAdvertMs: number;
   /** `advert_int` as keepalived rounds it for the VRRP version. */
@@ -93,8 +95,10 @@ function settingsOf(
   const delay = values.number('preempt_delay', last('preempt_delay')) ?? 0;
   const advertMs = Math.round(1000 * (values.number('advert_int', last('advert_int')) ?? 1));
   const answers = values.switch(last('higher_prio_send_advert')) ?? defaults.answersHigherPriority;
+  const routerId = values.number('virtual_router_id', last('virtual_router_id'));
   return {
     ...tracker,
+    ...(routerId !== null && { routerId }),
     ...{ state, priority, version, nopreempt, addresses, device },
     notifiesPriority: values.switch(last('notify_priority_changes')),
     writtenAdvertMs: advertMs,

@@ -19,6 +19,7 @@ const ranges = {
   preempt_delay: [0, 1_000, true],
   priority: [1, 255, false],
   version: [2, 3, false],
+  virtual_router_id: [1, 255, false],
   weight: [-254, 254, false],
 } as const;
 

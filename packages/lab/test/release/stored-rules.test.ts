@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Firewall } from '../../src/index.ts';
-import { expectRules, managed, nft } from '../rules/managed-site.ts';
+import { expectRules, managed, nft, rules } from '../rules/managed-site.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import { releasesFrom } from './releases.ts';
 import { rulesets, writeLocalFile } from './stored/rulesets.ts';
@@ -14,7 +14,7 @@ async function expectTexts({ raftwall }: Firewall): Promise<void> {
 }
 
 it.for(releasesFrom('0.6.0'))(
-  'the revisions that release $version has stored open whole',
+  'the revisions that release $version has stored open whole, and can be rolled back to',
   (release) =>
     withCluster(
       managed,
@@ -23,6 +23,10 @@ it.for(releasesFrom('0.6.0'))(
         for (const firewall of firewalls) {
           await expectTexts(firewall);
           expect(await nft(firewall, 'list table inet site')).toMatch(/guest.*drop/s);
+        }
+        for (const [mark, { revision }] of Object.entries(rulesets)) {
+          await rules(firewalls[0], 'rollback', `${revision}`, '--yes');
+          await expectRules(firewalls, mark);
         }
       },
       async (cluster) => {

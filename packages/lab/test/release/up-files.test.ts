@@ -50,17 +50,17 @@ it('a pair that up of the previous release has set up keeps its confirmed rules,
     await fw1.raftwall('config', 'rollback');
     await expectRules(firewalls, 'confirmed');
 
-    // The rules change while the releases are mixed, from either side.
-    for (const it of all) {
-      await expectGreen(all);
-      await apply(it, `from ${it.id}`, '--yes');
-      await expectRules(firewalls, `from ${it.id}`);
-    }
+    // While the releases are mixed, neither side can change the rules.
+    await expectGreen(all);
+    await expect(apply(fw1, 'mixed', '--yes')).rejects.toThrow('nothing was changed');
+    await expect(apply(fw2, 'mixed', '--yes')).rejects.toThrow('fw1 runs 0.6.0');
+    expect(await marksOf(firewalls)).toEqual(['confirmed', 'confirmed']);
 
     fw1.tree = current;
     for (const it of [fw2, fw1]) await up(it);
     await expectGreen(all);
     await expectNoChange(all);
+    await apply(fw2, 'from fw2', '--yes');
     await traffic.assertSurvival();
 
     for (const it of [fw2, fw1]) await it.systemctl('stop', 'raftwalld');

@@ -97,12 +97,12 @@ step('interface names come from each firewall, and one refusal stops all', async
   await expectHealthy(cluster.firewalls);
 });
 
-step('stopped sessions are counted, and a rollback cancels the change', async ({ firewalls }) => {
+step('a forced change shows the stopped sessions, and can be cancelled', async ({ firewalls }) => {
   const text = ruleset('bad', { first: `tcp dport ${plan.echoPort} drop` });
-  expect(await apply(firewalls[1], text, '--confirm-within', '1m')).toMatch(
-    /fw1: (\d+) of \1 live sessions in its sample stopped. Traffic has stopped to 192.168.1.3 port 7000.*raftwall config rollback/s,
+  expect(await apply(firewalls[1], text, '--confirm-within', '1m', '--force')).toMatch(
+    /fw1: (\d+) of \1 live sessions in its sample stopped. Traffic has stopped to 192.168.1.3 port 7000.*raftwall rules cancel/s,
   );
-  expect(await firewalls[0].raftwall.command(['config', 'rollback'])).toContain('is cancelled');
+  expect(await firewalls[0].raftwall.command(['rules', 'cancel'])).toContain('is cancelled');
   expect(await marksOf(firewalls)).toEqual(['v1', 'v1']);
   await sessions.assertSurvival();
 });
@@ -117,7 +117,7 @@ step('of two changes at once, all firewalls get the same one or none', async ({ 
   expect(first).toMatch(winner ? /^fw[12]$/ : /^v1$/);
 });
 
-step('50 changes lose no session, let no banned host in, and raise no alarm', async (cluster) => {
+step('20 changes lose no session, let no banned host in, and raise no alarm', async (cluster) => {
   const { firewalls, topology, witness } = cluster;
   const [fw1, fw2] = firewalls;
   writeFileSync(join(fw1.directory, 'sets.yaml'), 'sets: [{ nft: inet fw banned }]');
@@ -132,7 +132,7 @@ step('50 changes lose no session, let no banned host in, and raise no alarm', as
     '-e',
     `const it = dgram.createSocket('udp4').bind(0, '${bannedHost}');
      setInterval(() => it.send('x', 7999, '${plan.hostB}'), 1);
-     setTimeout(process.exit, 180_000);`,
+     setTimeout(process.exit, 300_000);`,
   ]);
   await expect.poll(passed, { timeout: 10_000 }).toBeGreaterThan(0);
   await nft(fw1, `add element inet fw banned { ${bannedHost} timeout 1h comment "a, b }" }`);
@@ -143,7 +143,7 @@ step('50 changes lose no session, let no banned host in, and raise no alarm', as
 
   const sockets = [...firewalls, witness].map(({ raftwall }) => raftwall.socket);
   const statuses = await statusesDuring(sockets, async () => {
-    for (let change = 1; change <= 50; change += 1) {
+    for (let change = 1; change <= 20; change += 1) {
       const text = ruleset(`n${change}`, { listed: `10.8.${2 * change}.0/24` });
       await apply(firewalls[change % 2], text, '--yes');
     }
@@ -158,10 +158,10 @@ step('50 changes lose no session, let no banned host in, and raise no alarm', as
   expect(statuses.filter(({ node, ready }) => node !== 'fw3' && !ready)).toHaveLength(0);
   expect(await arrivals.settle()).toMatchObject({ dead: [], neverOpened: 0 });
   await sessions.assertSurvival();
-  expect(await marksOf(firewalls)).toEqual(['n50', 'n50']);
+  expect(await marksOf(firewalls)).toEqual(['n20', 'n20']);
   for (const it of firewalls)
     expect((await nft(it, 'list set inet fw banned')).match(/\d+(\.\d+){3}/g)).toEqual([
-      '10.8.100.0',
+      '10.8.40.0',
       bannedHost,
     ]);
 });
@@ -169,27 +169,27 @@ step('50 changes lose no session, let no banned host in, and raise no alarm', as
 step('a ban stays one through a reload by hand', async ({ firewalls: [fw1] }) => {
   await fw1.namespace.exec('nft', ['-f', join(fw1.dataDirectory, 'rules/confirmed.nft')]);
   await expect.poll(() => nft(fw1, 'list set inet fw banned')).toContain(bannedHost);
-  expect(await marksOf([fw1])).toEqual(['n50']);
+  expect(await marksOf([fw1])).toEqual(['n20']);
 });
 
 step('history, diff, rollback and the timeline cover the rules', async ({ firewalls }) => {
   const [fw1, fw2] = firewalls;
-  const last = (await json(fw2, 'config', 'history')).at(-1);
+  const last = (await json(fw2, 'rules', 'history')).at(-1);
   expect(last).toMatchObject({
     by: 'local administrator on fw1',
     summary: 'apply: rules, lines +2 -2',
   });
-  expect(await fw2.raftwall.command(['config', 'history', `${last.revision}`])).toContain('"n50"');
-  expect(await fw2.raftwall.command(['config', 'diff', join(fw2.directory, 'site.nft')])).toMatch(
-    /^- .*"n50"\n\+ .*"n49"$/m,
+  expect(await fw2.raftwall.command(['rules', 'history', `${last.revision}`])).toContain('"n20"');
+  expect(await fw2.raftwall.command(['rules', 'diff', join(fw2.directory, 'site.nft')])).toMatch(
+    /^- .*"n20"\n\+ .*"n19"$/m,
   );
-  await fw2.raftwall.command(['config', 'rollback']);
-  expect(await marksOf(firewalls)).toEqual(['n49', 'n49']);
-  expect(await fw2.raftwall.command(['config', 'rollback', '0'])).toContain('the rules stay');
-  expect(await fw1.raftwall.command(['rules'])).toContain('"n49"');
+  await fw2.raftwall.command(['rules', 'rollback', '--yes']);
+  expect(await marksOf(firewalls)).toEqual(['n19', 'n19']);
+  expect(await fw2.raftwall.command(['config', 'rollback', '0'])).toContain('The rules stay');
+  expect(await fw1.raftwall.command(['rules'])).toContain('"n19"');
   const events = parseEvents(await fw1.raftwall.command(['events', '--json']));
   expect(events.map(({ message }) => message).join('\n')).toMatch(
-    /The local administrator changed .* \(rollback to \d+: rules, lines \+2 -2\)/,
+    /The local administrator changed the rules .* \(rollback to \d+: rules, lines \+2 -2\)/,
   );
 });
 

@@ -6,7 +6,10 @@ import { type Firewall, plan } from '../../src/index.ts';
 export const managed = { sections: { rules: { managed: true } } };
 
 /** The test case for nftables. @param mark a comment by which a test knows the version */
-export function ruleset(mark: string, { first = '', listed = '10.8.0.0/24' } = {}): string {
+export function ruleset(
+  mark: string,
+  { first = '', input = '', listed = '10.8.0.0/24' } = {},
+): string {
   return `#!/usr/sbin/nft -f
 flush ruleset
 table inet fw {
@@ -21,7 +24,7 @@ table inet fw {
   }
   chain input {
     type filter hook input priority filter;
-    ip daddr ${plan.virtualRight} ct state invalid drop
+    ip daddr ${plan.virtualRight} ct state invalid drop; ${input}
   }
   chain postrouting {
     type nat hook postrouting priority srcnat;
@@ -32,9 +35,21 @@ table inet fw {
 }
 
 export function apply(firewall: Firewall, text: string, ...options: string[]): Promise<string> {
-  const file = join(firewall.directory, 'site.nft');
+  return rules(firewall, 'apply', siteFile(firewall, text), ...options);
+}
+
+export function diff(firewall: Firewall, text: string, ...options: string[]): Promise<string> {
+  return rules(firewall, 'diff', siteFile(firewall, text), ...options);
+}
+
+export function rules({ raftwall }: Firewall, ...words: string[]): Promise<string> {
+  return raftwall.command(['rules', ...words]);
+}
+
+function siteFile({ directory }: Firewall, text: string): string {
+  const file = join(directory, 'site.nft');
   writeFileSync(file, text);
-  return firewall.raftwall.command(['rules', 'apply', file, ...options]);
+  return file;
 }
 
 export function writeInclude({ directory }: Firewall, name: string, text: string): void {

@@ -40,8 +40,19 @@ function startDaemons(firewall) {
   firewall.startKeepalived(firewall.id === 'fw1' ? preferredPriority : undefined);
 }
 
-step('rules that drop everything are gone at the deadline', async ({ firewalls }) => {
-  const applied = apply(firewalls[0], dropAll, '--confirm-within', '10s').catch((it) => it.stdout);
+step('rules that drop everything are undone long before the deadline', async ({ firewalls }) => {
+  await expect(apply(firewalls[0], dropAll, '--confirm-within', '1h')).rejects.toThrow(
+    'the change was undone',
+  );
+  await expectRules(firewalls, 'good');
+  await sessions.assertSurvival(60_000);
+  await expectHealthy(firewalls);
+});
+
+step('if they are forced, they are gone at the deadline', async ({ firewalls }) => {
+  const applied = apply(firewalls[0], dropAll, '--confirm-within', '10s', '--force').catch(
+    (it) => it.stdout,
+  );
   await expectRules(firewalls, 'none');
   const startMs = performance.now();
   await expect(firewalls[0].raftwall.command(['rules', 'confirm'])).rejects.toThrow();

@@ -111,7 +111,7 @@ it("the tutorial's pair takes the cluster's rules, and is then adopted, with one
   await onEvery(site, UP);
   await expectRule(site);
 
-  await site.on('fw1').run(quoted(RULES, 'raftwall config history'));
+  await site.on('fw1').run(quoted(RULES, 'raftwall rules history'));
   await site.shutDown('fw2');
   await site.powerOn('fw2');
   await expectRule(site);

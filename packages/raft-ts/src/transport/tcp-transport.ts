@@ -301,6 +301,11 @@ export class TcpTransport implements Transport {
     return this.#links.get(peer)?.routes.status ?? [];
   }
 
+  /** All addresses at which this member dials a peer, with the zones of this machine. */
+  dialledOf(peer: NodeId): readonly Address[] {
+    return this.#links.get(peer)?.routes.all.map((it) => it.dialled) ?? [];
+  }
+
   setGeneration(generation: number | null): void {
     this.#generation = generation;
     for (const link of this.#links.values()) link.checkGeneration(generation);

@@ -45,6 +45,13 @@ export class PacketMeter {
     return wasIdle && this.#packets === this.#dependencies.kernel.forwardedPackets();
   }
 
+  /** Whether a sample of this length, just taken, would have had no packet. */
+  wasQuietFor(ms: number): boolean {
+    const hasPaused = this.#dependencies.clock.nowMs() - this.#packetAtMs >= ms;
+    const hasNoNewPacket = this.#packets === this.#dependencies.kernel.forwardedPackets();
+    return this.#hasRate && hasPaused && hasNoNewPacket;
+  }
+
   get packetsPerSecond(): number {
     return this.#rate;
   }

@@ -318,6 +318,16 @@ export const StatusSchema = Type.Object(
         }),
       }),
     ),
+    unconfirmedRules: Type.Optional(
+      Nullable(
+        Type.Object({
+          by: Type.String(),
+          message: Nullable(Type.String()),
+          secondsLeft: Type.Number(),
+        }),
+        { description: 'A change of the rules that the firewalls undo unless it is confirmed.' },
+      ),
+    ),
     sets: Type.Optional(
       Type.Array(
         Type.Object({

@@ -13,7 +13,7 @@ export const sharedStateKinds = {
     cause:
       "The settings conflict with the raftwall.yaml or the kernel of that member. Or its nft refuses the cluster's rules. It may have been down when the settings were applied, so it could not refuse them. It tries again every 5 seconds.",
     remedy:
-      'Give that member the interface, program, file or key that the message names, or run `raftwall config rollback`.',
+      'Give that member the interface, program, file or key that the message names, or undo the change with `raftwall config rollback` or `raftwall rules rollback`.',
   },
   'rules-not-loaded': {
     ...risk,

@@ -8,6 +8,11 @@ export interface StoppedSessions {
   /** In the sample. */
   readonly sessions: number;
   readonly stopped: number;
+  /** Those of the stopped sessions that still send. The others may have paused by themselves. */
+  readonly blocked: number;
+  /** The servers in the sample that got new connections, and those that get none through any more. */
+  readonly services: number;
+  readonly stoppedServices: number;
   /** The servers of the stopped sessions, and those that get no new connections any more, as `ADDRESS PORT`. */
   readonly servers: readonly string[];
   /** Why the traffic could not be counted. */
@@ -54,15 +59,20 @@ export class RulesWatch {
     for (const session of this.#sessions) session.noteMove(changedRound);
     await this.#watch(pauseRounds + 2);
     await this.close();
-    if (this.#error !== null) return { sessions: 0, stopped: 0, servers: [], error: this.#error };
-    const stopped = this.#sessions.filter((it) => this.#hasStopped(it, changedRound));
+    const counted = this.#error === null ? this.#sessions : [];
+    const stopped = counted.filter((it) => this.#hasStopped(it, changedRound));
     const isSession = ({ live }: WatchedSession): boolean => !live.isService;
+    const isSending = ({ origin }: WatchedSession): boolean =>
+      sides.some((side) => origin.arrived[side].last > changedRound + 1);
     const servers = stopped.map(({ live }): Endpoint => live.hosts[1]).map(serviceKey);
     return {
-      sessions: this.#sessions.filter(isSession).length,
+      sessions: counted.filter(isSession).length,
       stopped: stopped.filter(isSession).length,
+      blocked: stopped.filter((it) => isSession(it) && isSending(it)).length,
+      services: counted.filter(({ live }) => live.isService).length,
+      stoppedServices: stopped.filter(({ live }) => live.isService).length,
       servers: [...new Set(servers)].slice(0, serversMax),
-      error: null,
+      error: this.#error,
     };
   }
 

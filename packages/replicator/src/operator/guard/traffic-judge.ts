@@ -71,7 +71,7 @@ export class TrafficJudge {
       sleep: (ms: number) => pause(dependencies.clock, ms),
       close: () => counters.end(id),
     };
-    if (parts.firewall?.meter?.isIdle) return new RulesWatch([], ports);
+    if (parts.firewall?.meter?.wasQuietFor(sampleMs.planned)) return new RulesWatch([], ports);
     try {
       const groups = options.groups.map(({ name }) => name);
       const { sessions, services } = await this.#sample({ id, groups });

@@ -85,7 +85,7 @@ export interface AdministeredNode extends TableNode {
     readonly departure: { readonly isDrained: boolean; readonly forwards?: boolean };
     readonly firewall?: {
       readonly proof: ProofParts;
-      readonly meter?: { readonly isIdle: boolean };
+      readonly meter?: { readonly isIdle: boolean; wasQuietFor(ms: number): boolean };
       readonly hook?: { readonly isMoving: boolean } | null;
       readonly groups?: readonly AdministeredGroup[];
       readonly context?: { readonly steering: () => Steering | null };

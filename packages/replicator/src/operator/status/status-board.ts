@@ -46,7 +46,7 @@ export interface HealthSources {
   readonly moveBars?: Pick<MoveBars, 'isFailingBack'>;
   /** The previous run of the daemon was killed or has failed, so this start is not planned. */
   readonly followsCrash?: boolean;
-  sharedState?(): Pick<NodeStatus, 'settings' | 'sets' | 'joinFailure'>;
+  sharedState?(): Pick<NodeStatus, 'settings' | 'sets' | 'unconfirmedRules' | 'joinFailure'>;
   contactOf(member: string): PeerContact | null;
   linksOf?(member: string): readonly LinkStatus[];
   /** The interfaces that keepalived tracks, and that are down. */
