@@ -143,24 +143,68 @@
     # In check mode the cluster may lack the files above, so the rules are compared only on one that is up to date.
     - name: Apply the rules on one firewall, for all
       when: raftwall_rules is defined and not (ansible_check_mode and (up is skipped or up is changed))
-      run_once: true
       block:
+        # It also reports a change if the rules in a kernel were changed by hand.
         - name: Compare the rules
+          run_once: true
           ansible.builtin.command:
-            cmd: raftwall config diff - --json
+            cmd: raftwall rules diff - --json
             stdin: "{{ lookup('ansible.builtin.template', raftwall_rules) }}"
           check_mode: false
           register: rules
           changed_when: rules.rc == 0 and (rules.stdout | from_json).changed
 
-        - name: Load the rules
-          when: rules is changed
-          ansible.builtin.command:
-            cmd: raftwall rules apply - --confirm-within 2m
-            stdin: "{{ lookup('ansible.builtin.template', raftwall_rules) }}"
+        - name: Change the rules
+          when: rules is changed and not ansible_check_mode
+          block:
+            - name: Read the options of ssh
+              ansible.builtin.set_fact:
+                ssh_options: "{{ lookup('ansible.builtin.config', 'ssh_extra_args', plugin_type='connection', plugin_name='ssh') }}"
 
-        - name: Confirm the rules through a new connection
-          when: rules is changed
-          ansible.builtin.command: raftwall rules confirm
-          vars:
-            ansible_control_path: none
+            - name: Load the rules
+              run_once: true
+              ansible.builtin.command:
+                cmd: >-
+                  raftwall rules apply - --confirm-within 2m --message Ansible
+                  {{ '--force' if raftwall_rules_force | default(false) | bool else '' }}
+                stdin: "{{ lookup('ansible.builtin.template', raftwall_rules) }}"
+              register: loaded
+
+            - name: Show the effect on the traffic
+              run_once: true
+              ansible.builtin.debug:
+                msg: "{{ loaded.stdout_lines | reject('match', 'To (keep|undo) them') | list }}"
+
+            # Unlike an option after -o, -S overrides a ControlPath in ssh_args.
+            - name: Log in through a new connection
+              ansible.builtin.raw: "true"
+              become: false
+              vars:
+                ansible_ssh_extra_args: "{{ ssh_options }} -S none"
+              ignore_unreachable: true
+              changed_when: false
+              register: login
+
+            - name: Find the hosts that refuse a login
+              ansible.builtin.set_fact:
+                locked_out: >-
+                  {{ ansible_play_hosts | zip(ansible_play_hosts | map('extract', hostvars, 'login'))
+                     | selectattr(1, 'unreachable') | map('first') | list }}
+
+            # If the old connection is lost too, the firewalls return at the deadline.
+            - name: Cancel the change
+              when: locked_out | length > 0
+              run_once: true
+              ansible.builtin.command: raftwall rules cancel
+              ignore_unreachable: true
+              failed_when: false
+
+            - name: Report the failed login
+              when: locked_out | length > 0
+              run_once: true
+              ansible.builtin.fail:
+                msg: The new rules block a new login to {{ locked_out | join(', ') }}, so the firewalls return to their earlier rules.
+
+            - name: Confirm the rules
+              run_once: true
+              ansible.builtin.command: raftwall rules confirm

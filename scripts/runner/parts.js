@@ -128,7 +128,7 @@ export const longParts = {
     { name: 'parity' },
     { name: 'front-ends', tools: ['front-ends'], platform: fromDebian13('suricata') },
     { name: 'shared', tools: ['site-tools'], alone: ['settings'] },
-    { name: 'rules' },
+    { name: 'rules', tools: ['site-tools'] },
   ],
   operate: [
     { name: 'setup', alone: ['planned-work'] },

@@ -79,7 +79,8 @@ export class SshSession {
   }
 }
 
-async function startSshd(options: SshOptions): Promise<ChildProcess> {
+/** It takes the key `user_key` in the directory. */
+export async function startSshd(options: SshOptions): Promise<ChildProcess> {
   const { directory, server } = options;
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // sshd insists on this directory wherever the rest is.
