@@ -45,6 +45,7 @@ const gateSuites = [
   { name: 'sim', except: ['sim/replay'] },
   { name: 'cluster' },
   { name: 'parity', only: ['one-firewall'] },
+  { name: 'rules', only: ['rules/sequences'] },
   { name: 'kernel', except: ['ruleset-watch', 'capture-fixtures'] },
   { name: 'release', only: ['stored-data'] },
   {
@@ -129,6 +130,13 @@ export const longParts = {
     { name: 'front-ends', tools: ['front-ends'], platform: fromDebian13('suricata') },
     { name: 'shared', tools: ['site-tools'], alone: ['settings'] },
     { name: 'rules', tools: ['site-tools'] },
+    {
+      name: 'rules-new-nft',
+      projects: ['rules'],
+      only: ['rules/sequences', 'rules/kernel-as-it-was', 'rules/other-programs'],
+      tools: ['site-tools'],
+      platform: fromDebian13('nftables'),
+    },
   ],
   operate: [
     { name: 'setup', alone: ['planned-work'] },

@@ -41,6 +41,7 @@ export interface ListOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+const tableStart = /^table (\S+ \S+) \{.*\n/gm;
 const objectStart = /^\t(\w[^{\n]*) (\S+) \{(?: #.*)?\n/gm;
 const elementsStart = '\t\telements = {';
 
@@ -57,19 +58,24 @@ export async function listPresent(
   options: ListOptions,
 ): Promise<ListedTable[]> {
   const wanted = new Set(names);
+  const present = presentTables().filter((it) => wanted.has(it));
+  if (present.length === 0) return [];
+  // For a terse listing of one table, nft 1.0.6 still reads all its elements.
+  if (options.isTerse)
+    return (await list('ruleset', options)).filter(({ name }) => wanted.has(name));
   const tables: ListedTable[] = [];
-  for (const it of presentTables()) if (wanted.has(it)) tables.push(await listTable(it, options));
+  for (const it of present) tables.push(await listTable(it, options));
   return tables;
 }
 
 /** @throws {Error} If nft fails. */
 export function listTable(name: string, options: ListOptions): Promise<ListedTable> {
-  return list('table', name, options);
+  return listIn(name, `table ${name}`, options);
 }
 
 /** Lists a set again, with its elements. @throws {Error} If nft fails. */
 export async function listSet(table: string, { kind, name }: ListedObject): Promise<ListedSet> {
-  const { objects } = await list(kind, `${table} ${name}`, {});
+  const { objects } = await listIn(table, `${kind} ${table} ${name}`, {});
   return objects.get(`${kind} ${name}`)!.set!;
 }
 
@@ -93,18 +99,31 @@ export function textOfTable({ name, head, objects }: ListedTable): string {
   return `table ${name} {\n${head}${[...objects.values()].map(({ text }) => text).join('')}}\n`;
 }
 
-async function list(kind: string, name: string, options: ListOptions): Promise<ListedTable> {
-  const { isTerse = false, signal } = options;
-  const flags = ['--numeric-protocol', ...(isTerse ? ['--terse'] : [])];
-  const output = await runTool('nft', [...flags, 'list', kind, ...name.split(' ')], { signal });
-  if (output.error !== null)
-    throw new Error(`the ${kind} ${name} cannot be listed: ${output.error}`);
-  const isOfIptables = output.stderr?.includes('is managed by iptables-nft') ?? false;
-  return { name, isOfIptables, ...parseTable(output.text, uptimeMs()) };
+/** Names such as `limits` are keywords only after `list`. The whole ruleset is listed in their place. */
+async function listIn(table: string, subject: string, options: ListOptions): Promise<ListedTable> {
+  const tables = await list(subject, options).catch((error: Error) =>
+    error.message.includes('syntax error') ? list('ruleset', options) : Promise.reject(error),
+  );
+  const found = tables.find(({ name }) => name === table);
+  if (found === undefined) throw new Error(`the table ${table} has gone`);
+  return found;
 }
 
+async function list(subject: string, { isTerse, signal }: ListOptions): Promise<ListedTable[]> {
+  const args = ['--numeric-protocol', ...(isTerse ? ['--terse'] : []), `list ${subject}`];
+  const { text, error, stderr = '' } = await runTool('nft', args, { signal });
+  if (error !== null) throw new Error(`the ${subject} cannot be listed: ${error}`);
+  const [starts, atMs] = [[...text.matchAll(tableStart)], uptimeMs()];
+  return starts.map(({ 0: start, 1: name = '', index }, at) => ({
+    name,
+    isOfIptables: stderr.includes(`table ${name} is managed by iptables-nft`),
+    ...parseTable(text.slice(index + start.length, starts[at + 1]?.index), atMs),
+  }));
+}
+
+/** @param listing after the table's first line */
 function parseTable(listing: string, atMs: number): Pick<ListedTable, 'head' | 'objects'> {
-  const inside = listing.slice(listing.indexOf('{\n') + 2, listing.lastIndexOf('}'));
+  const inside = listing.slice(0, listing.lastIndexOf('}'));
   const starts = [...inside.matchAll(objectStart)];
   const objects = new Map<string, ListedObject>();
   for (const [at, { 1: kind = '', 2: name = '', index }] of starts.entries()) {

@@ -1,9 +1,13 @@
+import { dirname, resolve } from 'node:path';
+import { readTextFile } from '../config/text-file.ts';
 import type { BootRules } from './boot/boot-rules.ts';
 import type { Expected } from './drift-watch.ts';
-import { blanked, type Outline, outlineOf } from './outline.ts';
+import { filesIn, isPattern, matching } from './include-patterns.ts';
+import { type IncludeSource, includeLimits, withIncludes } from './includes.ts';
+import { type Outline, outlineOf } from './outline.ts';
 import { joinOwned, type Owned, ownedBy } from './ownership.ts';
 import type { RulesFiles } from './rules-files.ts';
-import { statementsOf } from './statements.ts';
+import { wholeFile } from './script.ts';
 
 /** The site's own files on this firewall: the confirmed ruleset, and the nftables.conf that the setup has taken over. */
 export class SiteRules {
@@ -31,7 +35,8 @@ export class SiteRules {
   /** A file that was damaged by hand counts as none, so the log's ruleset replaces it. */
   async read(): Promise<void> {
     const stored = await this.#boot.read();
-    this.outline = stored && (await outlineWithoutIncludes(stored.text).catch(() => null));
+    const read = stored?.id === null ? outlineWithIncludes : outlineOf;
+    this.outline = stored && (await read(stored.text).catch(() => null));
     this.id = this.outline && stored!.id;
     this.#inherited = await this.#files.readInherited();
   }
@@ -57,10 +62,17 @@ export class SiteRules {
   }
 }
 
-async function outlineWithoutIncludes(text: string): Promise<Outline> {
-  const mayInclude = /\binclude\b/.test(text);
-  const includes = mayInclude
-    ? [...statementsOf(text)].filter(({ words }) => words[0] === 'include')
-    : [];
-  return await outlineOf(blanked(text, includes));
+/** Only the former nftables.conf has includes. Tables in a file that raftwalld cannot read count as those of other programs. */
+const formerIncludes: IncludeSource = {
+  async pathsOf(name) {
+    const path = resolve('/etc', name);
+    return isPattern(path) ? matching(path, await filesIn(dirname(path)).catch(() => [])) : [path];
+  },
+  read: (path) => readTextFile(path, includeLimits.bytes).catch(() => ''),
+};
+
+async function outlineWithIncludes(text: string): Promise<Outline> {
+  return await outlineOf(
+    (await withIncludes(text, wholeFile('nftables.conf'), formerIncludes)).text,
+  );
 }

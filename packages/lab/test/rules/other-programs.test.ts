@@ -1,6 +1,7 @@
-import { existsSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { LoneFirewall, patience } from './lone-firewall.ts';
 
 const site = (port, more = '') => `flush ruleset
@@ -106,7 +107,10 @@ it.for(['confirm', 'cancel'])(
 );
 
 it('`flush ruleset` removes the tables of the boot file, and `delete table` any other', async () => {
-  const firewall = await LoneFirewall.start(site(1, 'table ip old { chain c { }; }'));
+  const included = mkdtempSync(join(tmpdir(), 'raftwall-included-'));
+  onTestFinished(() => rmSync(included, { recursive: true }));
+  writeFileSync(join(included, 'a.nft'), 'table ip old { chain c { }; }\n');
+  const firewall = await LoneFirewall.start(site(1, `include "${included}/*.nft"\n`));
   const tables = async () => (await firewall.nft('list tables')).match(/old|other/g) ?? [];
   await firewall.nft(
     'table ip other { set s { type ipv4_addr; elements = { 10.7.0.1 }; }; chain c { }; }',
