@@ -9,6 +9,7 @@ import {
   nftablesConfs,
   revisionHeader,
 } from '@raftwall/daemon/config';
+import { expandedConf } from '@raftwall/daemon/rules';
 import { FileWriter } from '../setup/file-changes.ts';
 import { allOrNothing } from '../setup/undo.ts';
 import type { Action, Site } from './site.ts';
@@ -73,11 +74,13 @@ function takeOver(site: Site, files: BootFiles, source: string, isInForce: boole
   const { owner } = site.machine;
   const work = async (writer: FileWriter): Promise<void> => {
     const text = textOf(source);
+    const expanded = (await expandedConf(text)) ?? text;
     // raftwalld may have got the cluster's ruleset since the plan was made.
     if (hasRevision(files)) return;
     await writer.makeDirectory(dirname(files.dataCopy), { mode: 0o700, owner });
     await writer.makeDirectory(dirname(files.secondCopy), { mode: 0o755, owner });
     if (!isInForce) await writer.write(files.notInForce, '', { mode: 0o644, owner });
+    await writer.write(files.expanded, expanded, { mode: 0o600, owner });
     await writer.write(files.dataCopy, text, { mode: 0o600, owner });
     await writeSecondCopy(writer, site, files, text);
   };

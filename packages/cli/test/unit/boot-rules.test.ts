@@ -51,6 +51,15 @@ it.each([true, false])(
   },
 );
 
+it('a boot still reads the included files, and raftwalld learns their tables', async () => {
+  const included = directoryWith({ 'a.nft': 'table inet included\n' });
+  const conf = `include "${included}/*.nft"\n`;
+  const site = siteWith({ files: { [CONF]: conf } });
+  await up(site);
+  expect(site.read(SECOND_COPY)).toBe(conf);
+  expect(site.read('etc/raftwall/boot/taken-over.nft')).toContain('table inet included');
+});
+
 it('R3 the rules return from the backup if an earlier release has stored none', async () => {
   const files = { [DATA_COPY]: '', [`${CONF}.before-raftwall`]: OLD_RULES };
   const site = siteWith({ files, includes: DATA_COPY });

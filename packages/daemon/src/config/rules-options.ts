@@ -31,6 +31,8 @@ export interface BootFiles {
   readonly secondCopy: string;
   /** It exists while the copies have an nftables.conf that nftables.service did not load before the setup. */
   readonly notInForce: string;
+  /** The nftables.conf that `up` has taken over, with the files that it includes. Only root may be able to read those. */
+  readonly expanded: string;
   /** One of them should include a copy. */
   readonly confs: readonly string[];
 }
@@ -41,6 +43,7 @@ export function bootFilesOf(configFile: string, dataDir: string): BootFiles {
     dataCopy: join(dataDir, 'rules', 'confirmed.nft'),
     secondCopy: join(directory, 'boot', 'rules.nft'),
     notInForce: join(directory, 'boot', 'not-in-force'),
+    expanded: join(directory, 'boot', 'taken-over.nft'),
     confs: nftablesConfs(dirname(directory)),
   };
 }

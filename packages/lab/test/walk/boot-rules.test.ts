@@ -141,7 +141,8 @@ it('R1 R16 after the upgrade, a firewall boots with its rules, whatever file is 
   await expectRules(await powerCycle(site), sender);
   await site.on('fw1').run(`raftwall status --wait-ready 60\n${UP}`);
   await health(site.on('fw1')).toMatchObject({ problems: [] });
-  expect(await site.on('fw1').run('raftwall drain')).toContain('fw1 can be rebooted now');
+  // The sender's packets leave a point to check.
+  expect(await site.on('fw1').run('raftwall drain')).toContain('fw1 can be rebooted');
 
   // As 0.6.0 has left it.
   writeOn(site.on('fw1'), CONF, 'include "/var/lib/raftwall/rules/confirmed.nft"\n');

@@ -12,6 +12,7 @@ import { runTool } from '../../runtime/tool-output.ts';
 import { outlineOf } from '../outline.ts';
 import { type BootRuleset, Copies, type Copy, contentOf, fingerprintOf } from './copies.ts';
 import { GuardLink } from './guard-link.ts';
+import { expandedConf } from './taken-over.ts';
 
 export interface BootRulesOptions {
   readonly node: string;
@@ -88,10 +89,14 @@ export class BootRules {
     ];
   }
 
-  /** The ruleset that the next boot loads. null if no copy is whole. */
+  /** The ruleset that the next boot loads, with its includes expanded as far as they can be read. null if no copy is whole. */
   async read(): Promise<BootRuleset | null> {
     const copy = await this.#copies.choose();
-    return copy && { id: copy.id, text: copy.text };
+    if (copy === null) return null;
+    const { id, text } = copy;
+    if (id !== null) return { id, text };
+    const expanded = (await expandedConf(text)) ?? (await contentOf(this.#files.expanded));
+    return { id, text: expanded ?? text };
   }
 
   /**
