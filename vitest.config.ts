@@ -202,6 +202,7 @@ export default defineConfig({
       lab('soak', SOAK),
       lab('verdict', ['verdict/**/*.test.ts']),
       lab('new-keepalived', ['platform/new-keepalived.test.ts']),
+      lab('nft-versions', ['platform/nft-versions.test.ts']),
       lab('flowtable', ['platform/flowtable.test.ts']),
       lab('interfaces', ['platform/interfaces.test.ts']),
       lab('walk', ['walk/**/*.test.ts'], BOOT, BUILD_PACKAGES),

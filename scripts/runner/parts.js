@@ -128,6 +128,7 @@ export const longParts = {
     { name: 'routed', tools: ['routing-daemons'], alone: ['ecmp', 'drill'] },
     { name: 'parity' },
     { name: 'front-ends', tools: ['front-ends'], platform: fromDebian13('suricata') },
+    { name: 'nft-versions', platform: fromDebian13('nftables') },
     { name: 'shared', tools: ['site-tools'], alone: ['settings'] },
     { name: 'rules', tools: ['site-tools'] },
     {

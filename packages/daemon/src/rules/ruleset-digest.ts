@@ -66,9 +66,16 @@ function nftTables(text: string): ReadonlyMap<string, string> {
   const tables = new Map<string, string>();
   for (const block of text.split(/^(?=table )/m)) {
     const name = /^table (\S+ \S+) \{/.exec(block)?.[1];
-    if (name !== undefined) tables.set(name, withoutPackets(block));
+    if (name !== undefined) tables.set(name, withSortedObjects(withoutPackets(block)));
   }
   return tables;
+}
+
+/** nft lists chains and sets in the order of their creation, and a change of the rules can keep a set. */
+function withSortedObjects(block: string): string {
+  const object = /^\t\S[^\n]* \{\n.*?^\t\}$/gms;
+  const objects = block.match(object) ?? [];
+  return [block.replace(object, '').replace(/\n+/g, '\n'), ...objects.toSorted()].join('\n');
 }
 
 /** Sets that packets fill keep their elements for themselves; of the others, what changes by itself goes. */

@@ -58,7 +58,7 @@ export async function problemsOf(...firewalls: readonly Firewall[]) {
     const { ignore = [], withVips = [], isDirector = false } = firewall;
     const names = new InterfaceNames(firewall.keepsNames ? undefined : naming, `fw${at + 1}`);
     const normalizer = new Normalizer({ addresses: ['192.0.2.11'], ignore }, names);
-    const tables = await inSlices(names.tables(await inSlices(tablesOf(firewall, []))));
+    const tables = await inSlices(normalizer.tables(await inSlices(tablesOf(firewall, []))));
     const networks = names.byInterface(
       firewall.places ?? { eth0: '192.0.2.0/24', eth1: '10.1.0.0/16', ...firewall.networks },
     );

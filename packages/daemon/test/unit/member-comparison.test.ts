@@ -1,6 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../src/config/index.ts';
 import { MemberComparison } from '../../src/health/compare/member-comparison.ts';
+import { commonMethod } from '../../src/health/compare/method.ts';
 import { OwnProfile } from '../../src/health/compare/own-profile.ts';
 import { emptyProfile, type Profile } from '../../src/health/compare/profile.ts';
 
@@ -94,9 +95,19 @@ it('a profile that is not sent is a fact at once, unless it is known', async () 
   expect(await compare()).toMatchObject([{ member: 'fw2', reason: 'not-sent' }]);
 });
 
-it('a profile has the method and the basis that release 0.5.0 expects', async () => {
+it('a profile has the method and the basis that release 0.6.0 expects', async () => {
   const own = new OwnProfile(null);
-  const intended = { addresses: [], names: ['w'], revision: 0, sets: [], ignore: [] };
+  const method = commonMethod([{ methodMax: 3 }, { methodMax: 2 }]);
+  const intended = { addresses: [], names: ['w'], revision: 0, sets: [], ignore: [], method };
   await own.check(config, intended, false, { links: [], needsProtocols: false });
-  expect(own.profile).toMatchObject({ method: 2, methodMax: 2, basis: 'b0ad45ae7e244e65 2' });
+  expect(own.profile).toMatchObject({ method: 2, methodMax: 3, basis: 'b0ad45ae7e244e65 2' });
+});
+
+it('digests of different methods are no difference while the members change the method', async () => {
+  const peers: Record<string, Partial<Profile>> = { fw1: { tables }, fw2: { tables } };
+  const compare = await witnessOf(peers);
+  peers['fw1'] = { tables, method: 3, basis: 'a 3' };
+  peers['fw2'] = { tables: { 'iptables nat': 'b' }, method: 2, methodMax: 2, basis: 'a 2' };
+  for (const afterMs of [100, 10_000])
+    expect((await compare(afterMs)).map(({ code }) => code)).not.toContain('rules-differ');
 });

@@ -44,6 +44,14 @@ describe('K15 rulesets by digest', () => {
     );
   });
 
+  it('depends on the order of rules, and not on the order of sets and chains', () => {
+    const set = (name: string): string => `\tset ${name} {\n\t\ttype ipv4_addr\n\t}\n`;
+    const table = (...objects: string[]) => nft(inTable(objects.join('\n')));
+    const rules = chain('accept\n\t\tdrop');
+    expect(table(set('a'), set('b'), rules)).toBe(table(rules, set('b'), set('a')));
+    expect(table(set('a'), rules)).not.toBe(table(set('a'), chain('drop\n\t\taccept')));
+  });
+
   it('takes own addresses for the same, whole ones only, and no others', () => {
     const rule = (address: string): string => save(0, `-A FORWARD -d ${address}/32 -j ACCEPT`);
     expect(saved(rule('10.0.0.1'), ['10.0.0.1'])).toEqual(saved(rule('10.0.0.2'), ['10.0.0.2']));

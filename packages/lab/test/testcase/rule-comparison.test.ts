@@ -10,6 +10,9 @@ const green = { sessionsSafe: true, problems: [] };
 const nativeTable = `nft 'table ip mangle { chain forward { type filter hook forward priority 0; policy drop;
   ct state new accept; ct state established accept; }; }'`;
 const loseRule = `nft 'flush chain ip mangle forward; add rule ip mangle forward ct state new accept'`;
+/** Every version of nft prints one of these in another form than the canonical one. */
+const notCanonical = `nft 'table ip guard { chain forward { type filter hook forward priority 1;
+  tcp flags & (syn | fin) == syn | fin limit rate 10/second drop; }; }'`;
 
 function shell({ namespace }: Firewall, script: string): Promise<string> {
   return namespace.exec('sh', ['-e'], { input: script });
@@ -54,7 +57,7 @@ it('native rules are compared beside the previous release, and after the upgrade
   skip(!(await hasCommit(commit)), `this checkout lacks commit ${commit}`);
   const prepare = async (cluster: Cluster) => {
     cluster.firewall('fw2').raftwall.install(await olderTree(commit));
-    await onAll(cluster, nativeTable);
+    await onAll(cluster, `${nativeTable}; ${notCanonical}`);
   };
   const upgrade = async (cluster: Cluster) => {
     const fw2 = cluster.firewall('fw2');

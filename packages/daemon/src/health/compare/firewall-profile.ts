@@ -85,7 +85,7 @@ export class FirewallProfile {
     this.#sets = new SetWatch(onChange);
   }
 
-  get current(): Omit<Profile, 'ignore' | 'basis'> {
+  get current(): Omit<Profile, 'ignore' | 'basis' | 'method' | 'methodMax'> {
     const { ruleset, vrrp } = this.#sources;
     const { sets } = this.#sets;
     const tables = ruleset.error === null ? this.#tables : null;
@@ -255,7 +255,7 @@ export class FirewallProfile {
     if (texts === null) return;
     const vips = this.current.vips ?? [];
     const { interfaces } = normalizer;
-    const all = await inSlices(interfaces.tables(await inSlices(tablesOf(texts, vips))));
+    const all = await inSlices(normalizer.tables(await inSlices(tablesOf(texts, vips))));
     const tables = new Map([...all].filter(([name]) => !normalizer.ignores(name)));
     const listings = new Map<string, Listing>();
     for (const [name, lines] of tables) {

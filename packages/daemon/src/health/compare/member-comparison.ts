@@ -13,6 +13,7 @@ import { firewallsToCompare, incomplete } from './incomplete.ts';
 import { haveNaming, namedFirewalls, namingOf, withOwnNames } from './interface-matching.ts';
 import type { Naming } from './interface-names.ts';
 import { ListingDifferences } from './listing-differences.ts';
+import { commonMethod } from './method.ts';
 import { multipathProblems } from './multipath-nat.ts';
 import { type Gateway, gatewaysOf } from './nat-clients.ts';
 import { natPortProblems } from './nat-ports.ts';
@@ -142,6 +143,7 @@ export class MemberComparison implements Comparison {
       [status.node, this.#own.profile],
     ]);
     if (!this.digest || [...profiles.values()].some((it) => it.isListing)) return null;
+    if (peer.profile.method !== this.#own.profile.method) return null;
     const naming = namingOf(namedFirewalls(new Map([...this.#present(), ...profiles])));
     if (!haveNaming(profiles, naming)) return null;
     return await this.#differences(profiles, naming, status, this.#pairListings);
@@ -204,6 +206,7 @@ export class MemberComparison implements Comparison {
       revision: this.#dependencies.revision(),
       sets: config().sets?.map(setName) ?? [],
       ignore: [...new Set([...(config().comparison?.ignore ?? []), ...ofPeers])].sort(),
+      method: commonMethod(this.#present().values()),
     };
   }
 

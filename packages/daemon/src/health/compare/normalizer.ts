@@ -1,5 +1,8 @@
+import { canonicalElements, canonicalTables } from '../../rules/canonical-form.ts';
+import type { Tables } from '../../rules/rule-lines.ts';
 import { sourceNatPorts } from '../../rules/ruleset-digest.ts';
 import { InterfaceNames } from './interface-names.ts';
+import { Method } from './method.ts';
 
 /** The intended differences. All members derive the same ones. */
 export interface Intended {
@@ -13,6 +16,8 @@ export interface Intended {
   readonly sets?: readonly string[];
   /** `comparison.ignore` of all members. */
   readonly ignore: readonly string[];
+  /** By default the newest. */
+  readonly method?: number;
 }
 
 const addressLike = /\b\d+\.\d+\.\d+\.\d+\b|\b[\da-f]{1,4}:[\da-f]{0,4}:[\da-f:]*/g;
@@ -53,6 +58,22 @@ export class Normalizer {
 
   withInterfaces(interfaces: InterfaceNames): Normalizer {
     return new Normalizer(this.#intended, interfaces);
+  }
+
+  /** The tables with the names and the notation of the comparison. It yields after each line. */
+  *tables(listed: Tables): Generator<void, Tables> {
+    const named = yield* this.interfaces.tables(listed);
+    if (this.#intended.method === Method.printed) return named;
+    // An operator copies an entry of `comparison.ignore` from the output of nft, so its lines must stay as they are.
+    return yield* canonicalTables(named, (it) => this.ignores(it));
+  }
+
+  /** As `tables`, for the elements of a set. @param listing what nft or ipset has printed for it */
+  elements(listed: Iterable<string>, listing: string): Iterable<string> {
+    const named = this.interfaces.elements(listed, listing);
+    const isOfNft = listing.startsWith('table ');
+    if (!isOfNft || this.#intended.method === Method.printed) return named;
+    return canonicalElements(named, listing, (it) => this.ignores(it));
   }
 
   ignoresSet(name: string): boolean {

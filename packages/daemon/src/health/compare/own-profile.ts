@@ -2,16 +2,12 @@ import type { DaemonConfig } from '../../config/options.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import { FirewallProfile, type FirewallSources, type PeerNeeds } from './firewall-profile.ts';
 import { digestOf } from './listing.ts';
+import { newestMethod } from './method.ts';
 import { type Intended, Normalizer } from './normalizer.ts';
 import { emptyProfile, type Profile } from './profile.ts';
 import { sharedSettings } from './shared-settings.ts';
 
 const clockStepMs = 250;
-/**
- * The way in which profiles are made. Release 0.5.0 knows an earlier one too. It takes that one if a profile names no method, and
- * compares only profiles whose basis ends with its own method.
- */
-const method = 2;
 
 /** This member's profile, and the documents that the others may fetch. */
 export class OwnProfile {
@@ -24,6 +20,7 @@ export class OwnProfile {
   readonly firewall: FirewallProfile | null;
   #intended = '';
   #basis = '';
+  #method = newestMethod;
   #normalizer = new Normalizer({ addresses: [], ignore: [] });
   #config: DaemonConfig | null = null;
   #isStale = true;
@@ -49,7 +46,8 @@ export class OwnProfile {
     if (text !== this.#intended) {
       this.#intended = text;
       // A witness need not list the sets.
-      this.#basis = digestOf(JSON.stringify({ ...intended, sets: undefined }));
+      this.#basis = digestOf(JSON.stringify({ ...intended, sets: undefined, method: undefined }));
+      this.#method = intended.method ?? newestMethod;
       this.#normalizer = new Normalizer(intended);
       this.#isStale = true;
     }
@@ -67,7 +65,7 @@ export class OwnProfile {
     this.digest = digestOf(JSON.stringify([this.profile, Math.round(clockMs / clockStepMs)]));
   }
 
-  #make(config: DaemonConfig): Profile & { readonly method: number; readonly methodMax: number } {
+  #make(config: DaemonConfig): Profile {
     const normalizer = this.firewall?.normalizer ?? this.#normalizer;
     const isCompared = (text: string): boolean => !normalizer.ignores(text);
     const { values, vips, gaps, multipath = {}, ...rest } = this.firewall?.current ?? emptyProfile;
@@ -75,9 +73,9 @@ export class OwnProfile {
     return {
       ...rest,
       ignore: config.comparison?.ignore ?? [],
-      method,
-      methodMax: method,
-      basis: `${this.#basis} ${method}`,
+      method: this.#method,
+      methodMax: newestMethod,
+      basis: `${this.#basis} ${this.#method}`,
       values: Object.fromEntries(all.filter(([name]) => isCompared(name))),
       vips: vips?.filter((it) => isCompared(`VIP ${it}`)) ?? null,
       multipath: Object.fromEntries(

@@ -2,6 +2,7 @@ import { plainText } from '@raftwall/replicator';
 import { IGNORED_TEXTS_MAX } from '../../config/comparison-options.ts';
 import { canonicalIp } from '../../config/ip.ts';
 import type { ControlAccess } from '../../rules/control-access.ts';
+import { Method, newestMethod } from './method.ts';
 
 export type Texts = Readonly<Record<string, string>>;
 
@@ -50,6 +51,9 @@ export interface Profile {
   readonly ignore: readonly string[];
   /** The digest of the intended differences that were removed. */
   readonly basis: string;
+  /** The `Method` that it was made with, and the newest that the member knows. */
+  readonly method: number;
+  readonly methodMax: number;
   /** `config KEY`, `sysctl NAME`, `helpers` and `modules NAT helpers`. Each is compared between the members that have it. */
   readonly values: Texts;
   /** The digests of the listings, by name. */
@@ -85,6 +89,8 @@ export type Profiles = ReadonlyMap<string, Profile>;
 export const emptyProfile: Profile = {
   ignore: [],
   basis: '',
+  method: newestMethod,
+  methodMax: newestMethod,
   values: {},
   tables: null,
   sets: {},
@@ -144,6 +150,8 @@ export function decodeProfile(
     const profile = {
       ignore: list(it.ignore).slice(0, IGNORED_TEXTS_MAX),
       basis: plainText(it.basis),
+      method: Number(it.method) || Method.printed,
+      methodMax: Number(it.methodMax) || Method.printed,
       values: texts(it.values),
       tables: it.tables === null ? null : texts(it.tables),
       sets: texts(it.sets),

@@ -131,7 +131,7 @@ export class SetWatch {
     const { text, error } = await (words[0] === 'ipset'
       ? toolOutput('ipset', ['-sorted', 'save', ...words.slice(1)], this.#stopped.signal)
       : toolOutput('nft', ['--stateless', 'list', ...words], this.#stopped.signal));
-    const elements = normalizer.interfaces.elements(elementsOf(name, text), text);
+    const elements = normalizer.elements(elementsOf(name, text), text);
     const listing = await inSlices(listingOf(elements, (it) => normalizer.line(it)));
     // The first listing has no checksum from before it.
     if (set.listing === null) set.checksum = listing.lines === 0 ? 0 : -1;
