@@ -6,11 +6,17 @@ import { releasesFrom } from './releases.ts';
 import { rulesets, writeLocalFile } from './stored/rulesets.ts';
 import { unpackData } from './stored/unpack-data.ts';
 
-async function expectTexts({ raftwall }: Firewall): Promise<void> {
+async function expectRevisions({ raftwall }: Firewall): Promise<void> {
   for (const { revision, text } of Object.values(rulesets)) {
     const view = JSON.parse(await raftwall.read(`/v1/rules?revision=${revision}`));
     expect(view).toMatchObject({ revision, text });
   }
+  expect(JSON.parse(await raftwall.read('/v1/rules/history'))).toMatchObject(
+    Object.values(rulesets).map(({ revision }) => ({
+      revision,
+      by: expect.stringMatching(/^local administrator on fw\d$/),
+    })),
+  );
 }
 
 it.for(releasesFrom('0.6.0'))(
@@ -21,12 +27,14 @@ it.for(releasesFrom('0.6.0'))(
       async ({ firewalls }) => {
         await expectRules(firewalls, 'including');
         for (const firewall of firewalls) {
-          await expectTexts(firewall);
+          await expectRevisions(firewall);
           expect(await nft(firewall, 'list table inet site')).toMatch(/guest.*drop/s);
         }
         for (const [mark, { revision }] of Object.entries(rulesets)) {
           await rules(firewalls[0], 'rollback', `${revision}`, '--yes');
           await expectRules(firewalls, mark);
+          for (const it of firewalls)
+            expect(await nft(it, 'list table inet site')).toMatch(/guest.*drop/s);
         }
       },
       async (cluster) => {
