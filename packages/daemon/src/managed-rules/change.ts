@@ -5,14 +5,15 @@ import { afterChange, differing } from './elements/merge.ts';
 import { hasRanges, hasSameType, refersToObjects } from './elements/set-header.ts';
 import {
   announce,
+  elementsFor,
   keepable,
-  liveElements,
+  liveSet,
   type SetLoad,
   type SetSource,
   textsOf,
 } from './elements/set-loads.ts';
 import { without } from './elements/subtraction.ts';
-import { elementsOf, setsIn } from './listing.ts';
+import { setsIn } from './listing.ts';
 import { blanked, type Outline, type Span } from './outline.ts';
 import { type OwnPart, removalOfParts } from './ownership.ts';
 import { commitTransaction, type Transaction } from './transaction.ts';
@@ -43,7 +44,7 @@ export async function planSets(change: Change, parts: readonly OwnPart[]): Promi
   for (const [name, declared] of change.newSets) {
     const set = present.get(name);
     const fits = set !== undefined && hasSameType(set.header, declared.header);
-    const live = fits ? await elementsOf(set) : [];
+    const live = fits ? await elementsFor(declared.header, set) : [];
     if (set !== undefined && !fits && set.list !== '')
       warnings.push(`the set ${name} gets another type, so it loses its run-time elements`);
     const isAlike = candidates.get(name)?.header === declared.header;
@@ -82,8 +83,8 @@ export async function commitChange(
     const loads = new Map<string, SetLoad>();
     for (const [name, { header }] of change.newSets) {
       if (kept.has(name)) continue;
-      const live = await liveElements(parts, name, (it) => hasSameType(it, header));
-      loads.set(name, await loadOf(change, name, live ?? []));
+      const set = await liveSet(parts, name, (it) => hasSameType(it, header));
+      loads.set(name, await loadOf(change, name, set ? await elementsFor(header, set) : []));
     }
     await announce(source, loads);
     await commitTransaction(await transactionOf(change, parts, { kept, loads }));

@@ -6,8 +6,9 @@ import { afterUndo } from './elements/merge.ts';
 import { hasInterfaceIndexes, hasRanges, hasSameType } from './elements/set-header.ts';
 import {
   announce,
+  elementsFor,
   keepable,
-  liveElements,
+  liveSet,
   type SetLoad,
   type SetSource,
   textsOf,
@@ -183,7 +184,8 @@ async function undoOf(
       kept === 'of-unchanged-sets'
         ? other === header
         : kept !== 'none' && hasSameType(other, header);
-    const load = await undoOfSet(saved, await liveElements(parts, name, isMerged));
+    const set = await liveSet(parts, name, isMerged);
+    const load = await undoOfSet(saved, set && (await elementsFor(header, set)));
     const texts = await textsOf(load.elements);
     loads.set(name, load);
     elements.set(name, hasInterfaceIndexes(header) ? texts.map((it) => lost.inElement(it)) : texts);

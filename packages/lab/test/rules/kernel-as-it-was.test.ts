@@ -223,6 +223,19 @@ it('R13: nothing is loaded if a set cannot be listed, or if the file has a host 
   expect(await listing(firewall)).toEqual(before);
 });
 
+it('bans keep their time in a set with another timeout or without its counter', async () => {
+  const set = (options) => `set banned { type ipv4_addr; flags timeout; ${options} }`;
+  const firewall = await firewallWith(site(set('timeout 1h; counter;')));
+  await firewall.nft('add element inet fw banned { 10.0.1.0 comment "x" }');
+  await firewall.apply(site(set('timeout 2h;')), ...unconfirmed);
+  await firewall.nft('add element inet fw banned { 10.0.2.0 }');
+  await firewall.raftwall('rules', 'cancel');
+  await firewall.apply(site(set('timeout 1m;')), '--yes');
+  const banned = await firewall.nft('list set inet fw banned');
+  expect(banned).toMatch(/10\.0\.1\.0 timeout 1h expires 5\dm\w+ comment "x"/);
+  expect(banned).toMatch(/10\.0\.2\.0 timeout 2h expires 1h5\dm/);
+});
+
 it('a ban that does not fit into the new set is named, and nothing changes', async () => {
   const firewall = await firewallWith(site('set banned { type ipv4_addr; flags timeout; }'));
   await firewall.nft('add element inet fw banned { 10.0.1.0 timeout 1h }');

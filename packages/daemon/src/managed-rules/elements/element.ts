@@ -51,14 +51,25 @@ export function elementText(element: SetElement, nowMs: number): string | null {
   const { key, options, value, expiresMs } = element;
   if (expiresMs !== null && expiresMs <= nowMs) return null;
   const expires = expiresMs === null ? '' : ` expires ${durationText(expiresMs - nowMs)}`;
-  // nft takes the counter and the limit only before or after all of these options.
-  const [, state = '', rest = ''] = /^(.*?)((?: timeout | comment ).*)?$/s.exec(options)!;
-  return `${key}${state}${rest}${expires}${value === '' ? '' : ` : ${value}`}`;
+  return `${key}${options}${expires}${value === '' ? '' : ` : ${value}`}`;
+}
+
+/** The element without its counter, limit or quota. */
+export function withoutStatements(element: SetElement): SetElement {
+  return { ...element, options: /(?: timeout | comment ).*/s.exec(element.options)?.[0] ?? '' };
+}
+
+/** For an element that expires by the default timeout of its set. */
+export function withOwnTimeout(element: SetElement, timeout: string): SetElement {
+  const { options, expiresMs } = element;
+  const [, statements = '', comment = ''] = /^(.*?)( comment .*)?$/s.exec(options)!;
+  if (expiresMs === null || statements.includes(' timeout ')) return element;
+  return { ...element, options: `${statements} timeout ${timeout}${comment}` };
 }
 
 /** Equal for two elements that differ only in what time and packets change. */
 export function identityOf({ key, options, value }: SetElement): string {
-  return `${key}${options.replace(/ packets \d+ bytes \d+| used \d+ \w+/g, '')} : ${value}`;
+  return `${key}${options.replace(/ counter packets \d+ bytes \d+| used \d+ \w+/g, '')} : ${value}`;
 }
 
 export function fieldsOf(key: string): string[] {

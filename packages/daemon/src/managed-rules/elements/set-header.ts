@@ -18,6 +18,16 @@ export function hasInterfaceIndexes(header: string): boolean {
   return /\b(iface_index|[io]if)\b/.test(typeOf(header));
 }
 
+/** The statements, such as a counter, that decide which ones an element may have. */
+export function statementsIn(header: string): string {
+  return header.match(/^\t\t(?:counter|limit|quota|last|ct count)\b.*|\bdynamic\b/gm)?.join() ?? '';
+}
+
+/** Of the elements without one of their own; null if they are permanent. */
+export function defaultTimeoutOf(header: string): string | null {
+  return /^\t\ttimeout (\w+)/m.exec(header)?.[1] ?? null;
+}
+
 function typeOf(header: string): string {
   return /^\t\ttype.*/m.exec(header)?.[0] ?? '';
 }

@@ -2,8 +2,15 @@
 import { inSlices } from '../../runtime/pacing.ts';
 import type { OwnLoad } from '../../sets/set-messages.ts';
 import { elementsOf, type ListedSet, type ListedTable, listSet, setsIn } from '../listing.ts';
-import { elementText, type SetElement, uptimeMs } from './element.ts';
+import {
+  elementText,
+  type SetElement,
+  uptimeMs,
+  withOwnTimeout,
+  withoutStatements,
+} from './element.ts';
 import { startsOfAll } from './kernel-keys.ts';
+import { defaultTimeoutOf, statementsIn } from './set-header.ts';
 
 /** The replicated sets, by the names of `setName`. */
 export interface SetSource {
@@ -21,17 +28,32 @@ export interface SetLoad {
   readonly restored: readonly SetElement[];
 }
 
-/** @returns null if the kernel has no such set, or one whose header does not pass the test @throws {Error} If nft fails. */
-export async function liveElements(
+/**
+ * Lists a set again.
+ * @returns null if the kernel has no such set, or one whose header does not pass the test
+ * @throws {Error} If nft fails.
+ */
+export async function liveSet(
   tables: readonly ListedTable[],
   name: string,
   test: (header: string) => boolean,
-): Promise<readonly SetElement[] | null> {
+): Promise<ListedSet | null> {
   for (const table of tables)
     for (const object of table.objects.values())
       if (object.set !== null && `${table.name} ${object.name}` === name && test(object.set.header))
-        return await elementsOf(await listSet(table.name, object));
+        return await listSet(table.name, object);
   return null;
+}
+
+/** The elements of a set, in the form that a set with this header takes. They keep the time that they have left. */
+export async function elementsFor(header: string, set: ListedSet): Promise<readonly SetElement[]> {
+  let elements = await elementsOf(set);
+  const timeout = defaultTimeoutOf(set.header);
+  if (timeout !== null && timeout !== defaultTimeoutOf(header))
+    elements = elements.map((it) => withOwnTimeout(it, timeout));
+  return statementsIn(set.header) === statementsIn(header)
+    ? elements
+    : elements.map(withoutStatements);
 }
 
 /** The sets that can stay in the kernel while their table is emptied. A table with flags is created again. */
