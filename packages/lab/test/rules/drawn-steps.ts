@@ -192,8 +192,8 @@ export class DrawnSteps {
   /** An undo needs no disk, and a change that cannot save its way back is not loaded. */
   async fullDisk() {
     const { firewall } = this;
+    if (this.pending) await firewall.withFullDisk(() => this.cancel());
     await firewall.withFullDisk(async () => {
-      if (this.pending) await this.cancel();
       const text = textOf({ ...this.#drawFile(), needsInterface: false, open: [7] });
       await expect(firewall.apply(text, '--confirm-within', '1h')).rejects.toThrow();
     });

@@ -4,13 +4,14 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { AdminClient, NodeTransport } from '@raftwall/admin-api/client';
 import { onTestFinished, vi } from 'vitest';
 import { run, runQuietly } from '../../src/command.ts';
 import { NamespaceSet } from '../../src/namespace.ts';
 import { ProbedPath } from './probed-path.ts';
 
 const inCheckout = (path) => fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
-export const patience = { timeout: 30_000, interval: 25 };
+export const patience = { timeout: 30_000, interval: 50 };
 
 /** The guard only asks how far the boot has come. */
 const systemctl = (marks) => `#!/bin/sh
@@ -31,10 +32,10 @@ export class LoneFirewall {
   #boots = 0;
 
   /** @param bootRules of the nftables.conf that the setup has taken over */
-  static async start(bootRules, config = '') {
+  static async start(bootRules) {
     const firewall = new LoneFirewall();
     onTestFinished(({ task }) => firewall.#remove(task.result?.state === 'fail'));
-    firewall.#install(bootRules, config);
+    firewall.#install(bootRules);
     firewall.path = await ProbedPath.create(firewall.namespaces, 'fw');
     await firewall.boot();
     await firewall.startDaemon();
@@ -110,15 +111,9 @@ export class LoneFirewall {
     daemon.stderr.on('data', (it) => {
       this.log = (this.log + it).slice(-20_000);
     });
-    await vi.waitUntil(() => existsSync(join(this.root, 'run/api.sock')), patience);
-    await vi.waitUntil(
-      () =>
-        this.raftwall('status', '--json').then(
-          (it) => JSON.parse(it).quorum,
-          () => false,
-        ),
-      patience,
-    );
+    const socketPath = join(this.root, 'run/api.sock');
+    const client = new AdminClient(new NodeTransport({ socketPath }));
+    await vi.waitUntil(async () => (await client.status().catch(() => null))?.quorum, patience);
   }
 
   async stopDaemon(signal) {
@@ -142,7 +137,7 @@ export class LoneFirewall {
     }
   }
 
-  #install(bootRules, config) {
+  #install(bootRules) {
     const { root } = this;
     const [disk, bootDirectory] = [join(root, 'disk'), join(root, 'etc/raftwall/boot')];
     mkdirSync(disk);
@@ -164,7 +159,7 @@ node: { id: fw1, dataDir: ${this.dataDirectory} }
 peers: { insecure: true }
 api: { socket: ${root}/run/api.sock }
 rules: { managed: true }
-${config}`,
+`,
     );
   }
 

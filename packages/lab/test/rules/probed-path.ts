@@ -1,5 +1,5 @@
 import { createSocket } from 'node:dgram';
-import { connect, createServer } from 'node:net';
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withNamespace } from '@raftwall/netlink';
 
@@ -97,19 +97,27 @@ export class ProbedPath {
 
   /** Busy TCP sessions from an address that no rule names. @returns the way to close them */
   async openSessions(count) {
-    const sockets = [];
-    const keep = (socket) => sockets.push(socket.on('error', () => undefined).setNoDelay());
-    const server = createServer((it) => keep(it.pipe(it)));
-    await new Promise((done) => inside(this.server, () => server.listen(sessionPort, done)));
     await this.server.ip(['route replace 10.2.0.0/24 via 10.3.0.1']);
-    const open = () => inside(this.client, () => connect(sessionPort, serverAddress).resume());
-    const clients = Array.from({ length: count }, open);
-    clients.forEach(keep);
-    const timer = setInterval(() => clients.map((it) => it.write('x')), 50);
-    return () => {
-      clearInterval(timer);
-      for (const it of sockets) it.resetAndDestroy();
-      return new Promise((done) => server.close(done));
+    const start = async (namespace, program) => {
+      const script = `setTimeout(process.exit, 120_000); ${program}`;
+      const child = namespace.spawn(process.execPath, ['-e', script]);
+      await once(child.stdout, 'data');
+      return child;
+    };
+    const server = await start(
+      this.server,
+      `net.createServer((it) => it.on('error', () => {}).pipe(it)).listen(${sessionPort}, console.log);`,
+    );
+    const clients = await start(
+      this.client,
+      `for (let at = 0; at < ${count}; at += 1) {
+        const it = net.connect(${sessionPort}, '${serverAddress}').on('error', () => {}).resume();
+        setInterval(() => it.write('x'), 50);
+      }
+      console.log();`,
+    );
+    return async () => {
+      for (const it of [clients, server]) if (it.kill()) await once(it, 'exit');
     };
   }
 
