@@ -61,7 +61,7 @@ const readinessReasons: Readonly<Record<NotReadyReason, Partial<ProblemKind>>> =
   },
   'shared-state': {
     remedy:
-      'Declare each replicated set there as on the active firewall, and wait until it is filled.',
+      "Wait until it has loaded the cluster's settings, rules and sets. Each replicated set must be declared there as on the active firewall.",
   },
 };
 

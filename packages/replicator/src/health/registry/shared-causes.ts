@@ -18,7 +18,7 @@ export const deadInterface: Cause = {
 /** A drain or a failed disk is a cause of its own, so each entry names its reason. */
 export const readinessCauses: readonly Cause[] = [
   {
-    codes: ['set-missing', 'set-type-differs'],
+    codes: ['set-missing', 'set-type-differs', 'settings-not-applied'],
     scope: 'same-member',
     effectReasons: ['shared-state'],
   },
