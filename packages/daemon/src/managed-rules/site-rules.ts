@@ -1,13 +1,9 @@
-import { dirname, resolve } from 'node:path';
-import { readTextFile } from '../config/text-file.ts';
 import type { BootRules } from './boot/boot-rules.ts';
 import type { Expected } from './drift-watch.ts';
-import { filesIn, isPattern, matching } from './include-patterns.ts';
-import { type IncludeSource, includeLimits, withIncludes } from './includes.ts';
-import { type Outline, outlineOf } from './outline.ts';
+import { blanked, type Outline, outlineOf } from './outline.ts';
 import { joinOwned, type Owned, ownedBy } from './ownership.ts';
 import type { RulesFiles } from './rules-files.ts';
-import { wholeFile } from './script.ts';
+import { statementsOf } from './statements.ts';
 
 /** The site's own files on this firewall: the confirmed ruleset, and the nftables.conf that the setup has taken over. */
 export class SiteRules {
@@ -35,8 +31,7 @@ export class SiteRules {
   /** A file that was damaged by hand counts as none, so the log's ruleset replaces it. */
   async read(): Promise<void> {
     const stored = await this.#boot.read();
-    const read = stored?.id === null ? outlineWithIncludes : outlineOf;
-    this.outline = stored && (await read(stored.text).catch(() => null));
+    this.outline = stored && (await outlineWithoutIncludes(stored.text).catch(() => null));
     this.id = this.outline && stored!.id;
     this.#inherited = await this.#files.readInherited();
   }
@@ -62,17 +57,9 @@ export class SiteRules {
   }
 }
 
-/** Only the former nftables.conf has includes. Tables in a file that raftwalld cannot read count as those of other programs. */
-const formerIncludes: IncludeSource = {
-  async pathsOf(name) {
-    const path = resolve('/etc', name);
-    return isPattern(path) ? matching(path, await filesIn(dirname(path)).catch(() => [])) : [path];
-  },
-  read: (path) => readTextFile(path, includeLimits.bytes).catch(() => ''),
-};
-
-async function outlineWithIncludes(text: string): Promise<Outline> {
-  return await outlineOf(
-    (await withIncludes(text, wholeFile('nftables.conf'), formerIncludes)).text,
-  );
+/** The former nftables.conf may include files that raftwalld cannot read. Their tables count as those of other programs. */
+async function outlineWithoutIncludes(text: string): Promise<Outline> {
+  const statements = text.includes('include') ? [...statementsOf(text)] : [];
+  const includes = statements.filter(({ words }) => words[0] === 'include');
+  return await outlineOf(blanked(text, includes));
 }
