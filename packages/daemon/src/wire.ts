@@ -251,6 +251,7 @@ class WiredNode implements RunningNode {
         this.#member?.isCaughtUp
           ? rulesetOf(this.#member.dependencies.state.settings.at(-1))
           : null,
+      awaitSets: async () => this.#shared?.sets.awaitRefill(),
       listing: () => this.#host?.ruleset.texts ?? null,
       listRules: () => void this.#host?.ruleset.refresh(),
     });

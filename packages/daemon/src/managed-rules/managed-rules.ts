@@ -6,7 +6,7 @@ import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
 import { coalesced } from '../runtime/pacing.ts';
 import type { NewEvent } from '../timeline/stored-event.ts';
-import { BootRules } from './boot/boot-rules.ts';
+import { BootRules, type BootRulesDependencies } from './boot/boot-rules.ts';
 import type { SetSource } from './elements/set-loads.ts';
 import { scriptOf } from './local-includes.ts';
 import { NftHost } from './nft-host.ts';
@@ -29,6 +29,7 @@ export interface ManagedRulesDependencies {
   readonly sets: SetSource;
   /** The ruleset of the newest revision; null also while the node has not caught up. */
   readonly newest: () => Ruleset | null;
+  readonly awaitSets: BootRulesDependencies['awaitSets'];
   /** Has the rules listed again for the comparison. */
   readonly listRules: () => void;
   /** That listing. It is another object after each change of the kernel's rules. */
@@ -74,6 +75,7 @@ export class ManagedRules {
         isManaged: () => !witness && this.#refusal === null,
         whenSettled: (work) => this.#keeper.whenSettled(work),
         onLoad: () => this.#noteBoot(),
+        awaitSets: dependencies.awaitSets,
       },
     );
     this.#host = new NftHost({

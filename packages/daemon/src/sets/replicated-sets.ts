@@ -25,6 +25,7 @@ export interface ReplicatedSetsDependencies {
   readonly logger: Logger;
 }
 
+const refillMsMax = 5_000;
 const topic = 'sets-verify';
 const verifyMs = 10_000;
 const retryMs = 100;
@@ -143,6 +144,13 @@ export class ReplicatedSets {
   async settle(): Promise<void> {
     this.#thread?.setQuorum(this.#hasQuorum);
     await this.#thread?.verify(2_500);
+  }
+
+  /** After a load of the rules. Without a quorum, `settle` only waits until the new sets are read. */
+  async awaitRefill(): Promise<void> {
+    await this.settle();
+    const endMs = performance.now() + refillMsMax;
+    while (this.isRestoring && performance.now() < endMs) await delay(20);
   }
 
   async stop(): Promise<void> {

@@ -176,6 +176,25 @@ it.for(['before', 'during'])(
   },
 );
 
+it('R2: after a late load, the block lasts until the replicated bans are back', async () => {
+  const set = 'set banned { type ipv4_addr; }';
+  const firewall = await firewallWith(site(set, 'iif "vlan20" drop; ip saddr @banned drop'));
+  await firewall.raftwall('config', 'apply', firewall.write('sets.yaml', 'sets: [{ nft: inet fw banned }]'));
+  const others = Array.from({ length: 20_000 }, (_, at) => `10.8.${at >> 8}.${at & 255}`);
+  await firewall.namespace.exec('nft', ['-f', firewall.write('bans.nft', `add element inet fw banned { ${others} }`)]);
+  await firewall.nft('add element inet fw banned { 10.0.1.0 }');
+  const verified = () => firewall.raftwall('verify').then(() => true, String);
+  await expect.poll(verified, { ...patience, interval: 500 }).toBe(true);
+  await firewall.stopDaemon('SIGTERM');
+  await firewall.boot();
+  await firewall.startDaemon();
+  const passed = await firewall.path.probeDuring(async () => {
+    await firewall.namespace.ip(['link add vlan20 type bridge']);
+    await expect.poll(() => firewall.path.probe(), patience).not.toEqual([]);
+  });
+  expect(passed.join()).not.toContain('10.0.1.0');
+});
+
 /** An nft that runs this line of shell first. */
 function interpose(firewall, line) {
   const real = spawnSync('sh', ['-c', 'PATH=$PATH:/usr/sbin command -v nft'], {

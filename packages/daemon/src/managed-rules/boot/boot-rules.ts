@@ -30,6 +30,8 @@ export interface BootRulesDependencies {
   readonly whenSettled: (work: () => Promise<void>) => Promise<void>;
   /** The ruleset of `read` has been loaded, by this class or by the boot. It is called once in a boot, before this class ends the block. */
   readonly onLoad: () => void | Promise<void>;
+  /** Resolves when the sets of a new load have their replicated elements, such as bans. It takes a few seconds at most. */
+  readonly awaitSets: () => Promise<void>;
 }
 
 const pollMs = { blocked: 250, files: 2_000 } as const;
@@ -112,6 +114,7 @@ export class BootRules {
 
   /** A confirmed ruleset is in the kernel. That ends the block. It never rejects. */
   async noteLoaded(): Promise<void> {
+    if (this.#hasBlock && this.isBlocked) await this.#dependencies.awaitSets();
     await this.#endBlock();
     // A full disk only loses the mark. The next start then checks the kernel.
     await mkdir(dirname(this.#bootMark), { recursive: true, mode: 0o700 })
