@@ -6,7 +6,6 @@ export {
   listBaseChains,
   listLinks,
   listTables,
-  nftablesGeneration,
 } from './host/inventory.ts';
 export { SELECTORS_MAX } from './queue/queue-ruleset.ts';
 export { AnswerSocket } from './routing/answer-socket.ts';

@@ -169,6 +169,7 @@ export class ManagedRules {
   async stop(): Promise<void> {
     await this.#keeper.stop();
     await this.boot.stop();
+    await this.#host.close();
     clearTimeout(this.#listTimer);
   }
 

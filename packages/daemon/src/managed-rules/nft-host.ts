@@ -1,4 +1,4 @@
-import { nftablesGeneration } from '@raftwall/netlink/internal';
+import { NftablesChanges } from '@raftwall/netlink';
 import type { BootRules } from './boot/boot-rules.ts';
 import { commitChange } from './change.ts';
 import { type Baseline, baselineOf } from './drift.ts';
@@ -37,6 +37,11 @@ export class NftHost implements RulesHost<NftPlan> {
   #pending: PlanContext['pending'] = null;
   /** Of the last load. */
   #baseline: Promise<Baseline | null> = Promise.resolve(null);
+  /** That listing takes as long as a load, so a confirmation does not wait for it. */
+  #baselineSaved: Promise<void> = Promise.resolve();
+  /** It is opened at the first check. */
+  #events: NftablesChanges | null = null;
+  #changes = 0;
   /** A load ends the checks that run beside it. They would delay it, and their result would be wrong. */
   #checks = new AbortController();
 
@@ -73,6 +78,7 @@ export class NftHost implements RulesHost<NftPlan> {
         declared: this.#declared,
         pending: this.#pending,
         driftOf: (listed) => this.#driftOf(listed),
+        countChanges: () => this.#countChanges(),
         signal,
       });
       signal.throwIfAborted();
@@ -90,10 +96,10 @@ export class NftHost implements RulesHost<NftPlan> {
     this.#pending = { wayBack, sets: this.#pending?.sets ?? null };
   }
 
-  async load({ id, change, parts, generation, kept, wayBack }: NftPlan): Promise<void> {
+  async load({ id, change, parts, changes, kept, wayBack }: NftPlan): Promise<void> {
     const { outline } = change;
     await this.#changeKernel(async () => {
-      const isListed = nftablesGeneration() === generation;
+      const isListed = this.#countChanges() === changes;
       const present = isListed ? parts : await this.#listParts(outline);
       await commitChange(change, present, kept, this.#dependencies.sets);
     });
@@ -104,7 +110,8 @@ export class NftHost implements RulesHost<NftPlan> {
   async saveConfirmed({ id, change }: NftPlan): Promise<void> {
     await this.#dependencies.boot.noteLoaded();
     await this.#site.confirm(id, change.outline);
-    await this.#drift.set(await this.#baseline);
+    await this.#drift.set(null);
+    this.#baselineSaved = this.#baseline.then((it) => this.#drift.set(it));
   }
 
   goBack(): Promise<void> {
@@ -124,10 +131,23 @@ export class NftHost implements RulesHost<NftPlan> {
 
   /** @returns false if a change has come between @throws {Error} If nft fails. */
   async checkDrift(): Promise<boolean> {
+    await this.#baselineSaved;
     const [{ expected }, { signal }] = [this.#site, this.#checks];
     const isCurrent = (): boolean => !signal.aborted && this.#isComparable;
     if (expected !== null && isCurrent()) await this.#drift.check(expected, isCurrent);
     return isCurrent();
+  }
+
+  async close(): Promise<void> {
+    await this.#baselineSaved;
+    this.#events?.close();
+    this.#events = null;
+  }
+
+  #countChanges(): number {
+    if (this.#events?.take().hasRules ?? true) this.#changes += 1;
+    this.#events ??= new NftablesChanges();
+    return this.#changes;
   }
 
   get #isComparable(): boolean {
@@ -150,6 +170,7 @@ export class NftHost implements RulesHost<NftPlan> {
   }
 
   async #driftOf(listed: readonly ListedTable[]): Promise<readonly string[] | null> {
+    await this.#baselineSaved;
     const { expected } = this.#site;
     return expected === null || !this.#isComparable ? null : await this.#drift.of(expected, listed);
   }

@@ -1,5 +1,4 @@
 // The check of a ruleset on one firewall. It changes nothing for packets.
-import { nftablesGeneration } from '@raftwall/netlink/internal';
 import { messageOf } from '../runtime/failure-text.ts';
 import { type Change, planSets, type SetPlan, transactionOf, withoutElements } from './change.ts';
 import { checkFile } from './checked-file.ts';
@@ -17,9 +16,9 @@ import { behind, checkWayBack, type WayBack, wayBackOf } from './way-back.ts';
 export interface NftPlan {
   readonly id: string;
   readonly change: Change;
-  /** What it replaces, as the kernel had it in that generation. */
+  /** What it replaces, as the kernel had it at that count of changes. */
   readonly parts: readonly OwnPart[];
-  readonly generation: number;
+  readonly changes: number;
   readonly kept: SetPlan['kept'];
   readonly wayBack: WayBack;
   /** With its includes, it equals the confirmed ruleset, and the kernel has that. */
@@ -35,6 +34,8 @@ export interface PlanContext {
   readonly pending: { readonly wayBack: WayBack; readonly sets: SetDeclarations | null } | null;
   /** @returns null if the kernel is not meant to have confirmed rules */
   readonly driftOf: (listed: readonly ListedTable[]) => Promise<readonly string[] | null>;
+  /** It grows when a program changes the kernel's rules. */
+  readonly countChanges: () => number;
   readonly signal: AbortSignal;
 }
 
@@ -51,7 +52,7 @@ export async function planOf(
   const oldSets = pending?.sets ?? (await setsOfSite(context, warnings));
   const change = { outline, placeOf, oldSets, newSets: await declared.of(outline, signal) };
 
-  const generation = nftablesGeneration();
+  const changes = context.countChanges();
   const listed = await listPresent(site.replacedBy(outline), { signal });
   const parts = replacedParts(listed, outline, context);
   const sets = await planSets(change, parts);
@@ -67,16 +68,17 @@ export async function planOf(
   const replacesOnlyConfirmed = listed.every((it) => site.outline?.tables.has(it.name));
   const exact = drift?.length === 0 && replacesOnlyConfirmed ? site.outline : null;
   const saved = await wayBackOf(id, change, parts, sets);
-  const check = (it: WayBack): Promise<void> => checkWayBack(it, parts, sets.kept, signal);
-  const wayBack = pending
-    ? behind(pending.wayBack, saved, parts)
-    : await loadable(saved, exact, check);
+  let wayBack = saved;
+  if (pending !== null) wayBack = behind(pending.wayBack, saved, parts);
+  else if (exact !== null)
+    wayBack = { ...saved, file: withoutElements(exact, Object.keys(saved.sets)) };
+  else await checkWayBack(saved, parts, sets.kept, signal).catch(refuseWithoutWayBack);
   const isSame = exact?.body === outline.body;
   return {
     id,
     change,
     parts,
-    generation,
+    changes,
     kept: sets.kept,
     wayBack,
     isSame,
@@ -110,26 +112,10 @@ async function setsOfSite(
   }
 }
 
-/**
- * nft cannot load every rule that it lists.
- * @param exact The file that the kernel has, without any drift. Its text is a way back too.
- */
-async function loadable(
-  saved: WayBack,
-  exact: Outline | null,
-  check: (wayBack: WayBack) => Promise<void>,
-): Promise<WayBack> {
-  try {
-    await check(saved);
-    return saved;
-  } catch (error) {
-    if (exact === null)
-      throw new Error(
-        `the present rules could not be loaded again after a mistake: ${firstLineOf(error)}. Delete that rule with nft`,
-      );
-    const body = withoutElements(exact, Object.keys(saved.sets));
-    return await loadable({ ...saved, body }, null, check);
-  }
+function refuseWithoutWayBack(error: unknown): never {
+  throw new Error(
+    `the present rules could not be loaded again after a mistake: ${firstLineOf(error)}. Delete that rule with nft`,
+  );
 }
 
 function stayingTables(parts: readonly OwnPart[]): string[] {

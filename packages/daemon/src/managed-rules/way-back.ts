@@ -42,6 +42,8 @@ export interface WayBack {
   readonly owned: Owned;
   /** The tables from before the change, without the elements of `sets`. */
   readonly body: string;
+  /** The same as the confirmed file has them, if the kernel had no drift. nft lists some rules wrongly, or in a form that it refuses. */
+  readonly file?: string;
   /** By `FAMILY TABLE SET`. */
   readonly sets: Readonly<Record<string, SavedSet>>;
   readonly links: Links;
@@ -156,11 +158,13 @@ export async function goBack(wayBack: WayBack, source: SetSource): Promise<void>
   for (const kept of ['in-place', 'all', 'of-unchanged-sets', 'none'] as const) {
     const { transaction, loads } = await undoOf(wayBack, parts, kept);
     await announce(source, loads);
-    try {
-      return await commitTransaction(transaction);
-    } catch (error) {
-      failure = error;
-    }
+    // Only the listing can do without an interface that has gone.
+    for (const body of [wayBack.file ?? [], transaction.body].flat())
+      try {
+        return await commitTransaction({ ...transaction, body });
+      } catch (error) {
+        failure = error;
+      }
   }
   throw failure;
 }

@@ -1,7 +1,7 @@
 // Drawn rulesets, and what an operator expects of a firewall that has had them. It knows nothing of raftwall's code.
 import { hosts, ports, sessionPort } from './probed-path.ts';
 
-export const mappedHost = hosts.at(-1);
+const mappedHost = hosts.at(-1);
 export const bannableHosts = hosts.slice(0, -1);
 export const lateInterface = 'vlan20';
 

@@ -59,8 +59,9 @@ export class DrawnSteps {
     return 'diff';
   }
 
-  async apply(file = this.#drawFile(), term = '1h') {
-    await this.#change(file, () => this.firewall.apply(textOf(file), '--confirm-within', term));
+  async apply() {
+    const file = this.#drawFile();
+    await this.#change(file, () => this.firewall.apply(textOf(file), '--confirm-within', '1h'));
   }
 
   async applyAtOnce() {
@@ -87,7 +88,13 @@ export class DrawnSteps {
   }
 
   async deadline() {
-    await this.apply(this.#drawFile(), '2s');
+    const file = this.#drawFile();
+    // On a busy machine, the time is over before the command has its result.
+    const unlessOver = (error) =>
+      /time is over|undone while/.test(error.stdout + error.stderr) ? '' : Promise.reject(error);
+    await this.#change(file, () =>
+      this.firewall.apply(textOf(file), '--confirm-within', '1s').catch(unlessOver),
+    );
     this.onLoaded();
     await this.#awaitUndo();
   }

@@ -156,6 +156,19 @@ it('every kind of object goes through a change and its undo, and is no drift', a
   expect(await firewall.apply(site(objects(2000), rules), '--yes')).toContain('No change');
 });
 
+it('rules that nft lists in a form with another meaning, or that it refuses, are undone exactly', async () => {
+  const rules = 'ct state == established|related counter; meta hour != "06:00"-"22:00" counter';
+  const firewall = await firewallWith(site('', rules));
+  const bytecode = async () =>
+    (await firewall.namespace.exec('nft', ['--debug=netlink', 'list table inet fw'])).match(
+      /^\s+\[ .*/gm,
+    );
+  const before = await bytecode();
+  await firewall.apply(site('', 'drop'), ...unconfirmed);
+  await firewall.raftwall('rules', 'cancel');
+  expect(await bytecode()).toEqual(before);
+});
+
 it.for(['before', 'during'])(
   'R9: an interface that goes %s a change keeps no mistake in force',
   async (when) => {
@@ -179,9 +192,16 @@ it.for(['before', 'during'])(
 it('R2: after a late load, the block lasts until the replicated bans are back', async () => {
   const set = 'set banned { type ipv4_addr; }';
   const firewall = await firewallWith(site(set, 'iif "vlan20" drop; ip saddr @banned drop'));
-  await firewall.raftwall('config', 'apply', firewall.write('sets.yaml', 'sets: [{ nft: inet fw banned }]'));
+  await firewall.raftwall(
+    'config',
+    'apply',
+    firewall.write('sets.yaml', 'sets: [{ nft: inet fw banned }]'),
+  );
   const others = Array.from({ length: 20_000 }, (_, at) => `10.8.${at >> 8}.${at & 255}`);
-  await firewall.namespace.exec('nft', ['-f', firewall.write('bans.nft', `add element inet fw banned { ${others} }`)]);
+  await firewall.namespace.exec('nft', [
+    '-f',
+    firewall.write('bans.nft', `add element inet fw banned { ${others} }`),
+  ]);
   await firewall.nft('add element inet fw banned { 10.0.1.0 }');
   const verified = () => firewall.raftwall('verify').then(() => true, String);
   await expect.poll(verified, { ...patience, interval: 500 }).toBe(true);

@@ -24,7 +24,6 @@ const NETLINK_XFRM = 6;
 const XFRM = { getPolicyCounts: 0x25, headerBytes: 4, counts: 1 } as const;
 const NFT_CHAIN = { get: (SUBSYSTEM_NFTABLES << 8) | 4, table: 1, name: 3, hook: 4 };
 const NFT_TABLE = { get: (SUBSYSTEM_NFTABLES << 8) | 1, name: 1, flags: 2, ownerFlag: 2 };
-const NFT_GENERATION = { get: (SUBSYSTEM_NFTABLES << 8) | 16, id: 1 };
 
 export interface ListedLink {
   readonly index: number;
@@ -104,12 +103,6 @@ export function listTables(): { family: string; name: string; hasOwner: boolean 
       hasOwner: (flags & NFT_TABLE.ownerFlag) !== 0,
     };
   });
-}
-
-/** A number that changes with every transaction of nftables. */
-export function nftablesGeneration(): number {
-  const [body] = ask(NETLINK_NETFILTER, NFT_GENERATION.get, 0, NFGEN_HEADER_BYTES);
-  return attribute(body?.subarray(NFGEN_HEADER_BYTES), NFT_GENERATION.id)?.readUInt32BE() ?? 0;
 }
 
 function familyOf(body: Buffer): string {
