@@ -152,11 +152,11 @@ export function addRulesRoutes(app: App, { rules }: RouteContext, access: Access
     if (rules === undefined) throw new ProblemError('unsupported', 'This node has no ruleset');
     return rules;
   };
-  addReadingRoutes(app, port);
+  addReadingRoutes(app, port, () => rules?.history() ?? []);
   addChangingRoutes(app, port, (request) => requesterOf(access, request)?.name ?? 'nobody');
 }
 
-function addReadingRoutes(app: App, port: () => RulesPort): void {
+function addReadingRoutes(app: App, port: () => RulesPort, history: RulesPort['history']): void {
   app.get(
     '/v1/rules',
     {
@@ -179,7 +179,7 @@ function addReadingRoutes(app: App, port: () => RulesPort): void {
         response: { 200: Type.Array(RevisionSchema) },
       },
     },
-    (_request, reply) => reply.send(port().history()),
+    (_request, reply) => reply.send(history()),
   );
   app.get(
     '/v1/rules/local-files',

@@ -50,7 +50,7 @@ export const settingsCases: readonly RemedyCase[] = [
       await fw3.type('systemctl start raftwalld');
       return await fw1.problem('settings-not-applied');
     },
-    remedy: /or run `(.+?)`/,
+    remedy: /or undo the change with `(.+?)`/,
     apply: ({ fw3 }, command) => fw3.type(command),
   },
   {
