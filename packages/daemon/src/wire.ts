@@ -252,8 +252,7 @@ class WiredNode implements RunningNode {
           ? rulesetOf(this.#member.dependencies.state.settings.at(-1))
           : null,
       awaitSets: async () => this.#shared?.sets.awaitRefill(),
-      listing: () => this.#host?.ruleset.texts ?? null,
-      listRules: () => void this.#host?.ruleset.refresh(),
+      watch: () => this.#host?.ruleset ?? null,
     });
     this.#rules = rules;
     this.#wiring.stops.push(() => rules.stop());

@@ -36,19 +36,22 @@ export class DriftWatch {
   async noteBoot({ id, tables }: Expected): Promise<void> {
     const known = this.#baseline;
     const isUsable = known?.id === id && !known.isLate && known.nft === (await nftVersion());
-    if (!isUsable) await this.set(await baselineOf(id, tables, false));
+    if (isUsable) return;
+    await this.set(await baselineOf(id, await listPresent(tables, { isTerse: true }), false));
   }
 
   /** @param isCurrent whether no load has begun since the call @throws {Error} If nft fails. */
-  async check(expected: Expected, isCurrent: () => boolean): Promise<void> {
-    const lines = await this.#compare(
-      expected,
-      await listPresent(expected.tables, { isTerse: true }),
-    );
+  async check(
+    expected: Expected,
+    listed: readonly ListedTable[],
+    isCurrent: () => boolean,
+  ): Promise<void> {
+    const own = listed.filter(({ name }) => expected.tables.includes(name));
+    const lines = await this.#compare(expected, own);
     if (!isCurrent()) return;
     if (lines !== null) this.lines = lines;
     else {
-      const baseline = await baselineOf(expected.id, expected.tables, true);
+      const baseline = await baselineOf(expected.id, own, true);
       if (isCurrent()) await this.set(baseline);
     }
   }

@@ -1,6 +1,6 @@
 // The differences between the rules that a firewall has loaded and those that its kernel has now.
 import { runTool } from '../runtime/tool-output.ts';
-import { type ListedTable, listPresent } from './listing.ts';
+import type { ListedTable } from './listing.ts';
 
 /** By `FAMILY TABLE CHAIN` or the like: the lines of that object. */
 type Lines = Readonly<Record<string, readonly string[]>>;
@@ -23,11 +23,10 @@ const state = /("[^"]*")| ?packets \d+ bytes \d+| used \w+(?: \w?bytes)?|\s*# co
 /** @throws {Error} If nft fails. */
 export async function baselineOf(
   id: string,
-  tables: Iterable<string>,
+  tables: readonly ListedTable[],
   isLate: boolean,
 ): Promise<Baseline> {
-  const lines = linesOf(await listPresent(tables, { isTerse: true }));
-  return { id, nft: await nftVersion(), isLate, lines };
+  return { id, nft: await nftVersion(), isLate, lines: linesOf(tables) };
 }
 
 export async function nftVersion(): Promise<string> {

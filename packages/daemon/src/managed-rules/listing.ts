@@ -79,6 +79,26 @@ export async function listSet(table: string, { kind, name }: ListedObject): Prom
   return objects.get(`${kind} ${name}`)!.set!;
 }
 
+/** Completes a terse listing, without the time that nft needs for the rules. @throws {Error} If nft fails. */
+export async function withElements(
+  tables: readonly ListedTable[],
+  options: ListOptions,
+): Promise<ListedTable[]> {
+  const subjects = tables.flatMap(({ name, objects }) =>
+    [...objects.values()].flatMap(({ kind }) =>
+      kind === 'set' || kind === 'map' ? `${kind}s ${name.split(' ')[0]}` : [],
+    ),
+  );
+  const lists: ListedTable[] = [];
+  for (const it of new Set(subjects)) lists.push(...(await list(it, options)));
+  return tables.map((table) => {
+    const sets = lists.flatMap(({ name, objects }) => (name === table.name ? [...objects] : []));
+    const listed = new Map(sets);
+    const objects = [...table.objects].map(([key, it]) => [key, listed.get(key) ?? it] as const);
+    return { ...table, objects: new Map(objects) };
+  });
+}
+
 /** @returns the objects with a `set`, by `FAMILY TABLE SET` */
 export function setsIn(tables: readonly ListedTable[]): Map<string, ListedSet> {
   const entries = tables.flatMap((table) =>
@@ -110,9 +130,14 @@ async function listIn(table: string, subject: string, options: ListOptions): Pro
 }
 
 async function list(subject: string, { isTerse, signal }: ListOptions): Promise<ListedTable[]> {
-  const args = ['--numeric-protocol', ...(isTerse ? ['--terse'] : []), `list ${subject}`];
+  const args = [...(isTerse ? ['--terse'] : []), `list ${subject}`];
   const { text, error, stderr = '' } = await runTool('nft', args, { signal });
   if (error !== null) throw new Error(`the ${subject} cannot be listed: ${error}`);
+  return parseRuleset(text, stderr);
+}
+
+/** @param stderr of that run of nft */
+export function parseRuleset(text: string, stderr = ''): ListedTable[] {
   const [starts, atMs] = [[...text.matchAll(tableStart)], uptimeMs()];
   return starts.map(({ 0: start, 1: name = '', index }, at) => ({
     name,

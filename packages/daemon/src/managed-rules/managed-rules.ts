@@ -8,6 +8,7 @@ import { coalesced } from '../runtime/pacing.ts';
 import type { NewEvent } from '../timeline/stored-event.ts';
 import { BootRules, type BootRulesDependencies } from './boot/boot-rules.ts';
 import type { SetSource } from './elements/set-loads.ts';
+import type { WatchSource } from './kernel-tables.ts';
 import { scriptOf } from './local-includes.ts';
 import { NftHost } from './nft-host.ts';
 import type { NftPlan } from './plan.ts';
@@ -30,10 +31,7 @@ export interface ManagedRulesDependencies {
   /** The ruleset of the newest revision; null also while the node has not caught up. */
   readonly newest: () => Ruleset | null;
   readonly awaitSets: BootRulesDependencies['awaitSets'];
-  /** Has the rules listed again for the comparison. */
-  readonly listRules: () => void;
-  /** That listing. It is another object after each change of the kernel's rules. */
-  readonly listing: () => object | null;
+  readonly watch: WatchSource;
 }
 
 const returnTexts: Readonly<Record<ReturnCause, string>> = {
@@ -57,8 +55,7 @@ export class ManagedRules {
   /** Events wait here until the timeline has started. */
   readonly #earlyEvents: NewEvent[] = [];
   #record: (event: NewEvent) => unknown = (event) => this.#earlyEvents.push(event);
-  readonly #checkDrift = coalesced(() => this.#followListing());
-  #checkedListing: object | null = null;
+  readonly #checkDrift = coalesced(() => this.#compareKernel());
   #changedAtMs = Number.NEGATIVE_INFINITY;
   #listTimer: NodeJS.Timeout | undefined;
 
@@ -81,6 +78,7 @@ export class ManagedRules {
     this.#host = new NftHost({
       files: new RulesFiles(() => this.boot.directory, dataDir, incarnation),
       sets,
+      watch: dependencies.watch,
       scriptOf: (ruleset) => scriptOf(ruleset, includeDirectory, id),
       boot: this.boot,
       onLoad: () => this.#noteLoad(),
@@ -212,16 +210,12 @@ export class ManagedRules {
     }
   }
 
-  async #followListing(): Promise<void> {
-    const { listing, logger } = this.#dependencies;
-    const current = listing();
-    if (current === this.#checkedListing || this.#refusal !== null) return;
-    try {
-      if (!(await this.#host.checkDrift())) return;
-    } catch (error) {
+  async #compareKernel(): Promise<void> {
+    if (this.#refusal !== null) return;
+    await this.#host.checkDrift().catch((error) => {
+      const { logger } = this.#dependencies;
       logger.warn(`Could not compare the kernel with the confirmed rules: ${messageOf(error)}`);
-    }
-    this.#checkedListing = current;
+    });
   }
 
   async #noteBoot(): Promise<void> {
@@ -233,7 +227,10 @@ export class ManagedRules {
   #noteLoad(): void {
     this.#changedAtMs = performance.now();
     clearTimeout(this.#listTimer);
-    this.#listTimer = setTimeout(this.#dependencies.listRules, listAfterMs).unref();
+    this.#listTimer = setTimeout(
+      () => void this.#dependencies.watch()?.refresh(),
+      listAfterMs,
+    ).unref();
   }
 
   #note(severity: 'info' | 'warning', what: string): void {

@@ -1,11 +1,11 @@
-import { NftablesChanges } from '@raftwall/netlink';
 import type { BootRules } from './boot/boot-rules.ts';
 import { commitChange } from './change.ts';
 import { type Baseline, baselineOf } from './drift.ts';
 import { DriftWatch } from './drift-watch.ts';
 import { DeclaredSets } from './elements/declared-sets.ts';
 import type { SetSource } from './elements/set-loads.ts';
-import { type ListedTable, listPresent } from './listing.ts';
+import { KernelTables, type WatchSource } from './kernel-tables.ts';
+import { type ListedTable, listPresent, parseRuleset } from './listing.ts';
 import type { Outline } from './outline.ts';
 import type { OwnPart } from './ownership.ts';
 import { type NftPlan, type PlanContext, planOf, replacedParts } from './plan.ts';
@@ -21,6 +21,7 @@ export interface NftHostDependencies {
   readonly sets: SetSource;
   readonly boot: Pick<BootRules, 'read' | 'write' | 'noteLoaded' | 'isBlocked'>;
   readonly scriptOf: (ruleset: Ruleset) => Promise<Script>;
+  readonly watch: WatchSource;
   readonly onLoad: () => void;
 }
 
@@ -32,6 +33,7 @@ export class NftHost implements RulesHost<NftPlan> {
   readonly #dependencies: NftHostDependencies;
   readonly #site: SiteRules;
   readonly #drift: DriftWatch;
+  readonly #kernel: KernelTables;
   readonly #declared = new DeclaredSets();
   /** It exists from before the load of a change until that is confirmed or undone. */
   #pending: PlanContext['pending'] = null;
@@ -39,15 +41,14 @@ export class NftHost implements RulesHost<NftPlan> {
   #baseline: Promise<Baseline | null> = Promise.resolve(null);
   /** That listing takes as long as a load, so a confirmation does not wait for it. */
   #baselineSaved: Promise<void> = Promise.resolve();
-  /** It is opened at the first check. */
-  #events: NftablesChanges | null = null;
-  #changes = 0;
+  #comparedListing: string | null = null;
   /** A load ends the checks that run beside it. They would delay it, and their result would be wrong. */
   #checks = new AbortController();
 
   constructor(dependencies: NftHostDependencies) {
     this.#dependencies = dependencies;
     this.#site = new SiteRules(dependencies.boot, dependencies.files);
+    this.#kernel = new KernelTables(dependencies.watch);
     this.#drift = new DriftWatch(dependencies.files);
   }
 
@@ -71,6 +72,7 @@ export class NftHost implements RulesHost<NftPlan> {
     const [changed, late] = [this.#checks.signal, AbortSignal.timeout(checkMsMax)];
     const signal = AbortSignal.any([changed, late]);
     try {
+      await this.#baselineSaved;
       // The setup may have taken over a file since the start.
       if (this.#site.id === null) await this.#site.read();
       const plan = await planOf(ruleset, await this.#dependencies.scriptOf(ruleset), {
@@ -78,7 +80,7 @@ export class NftHost implements RulesHost<NftPlan> {
         declared: this.#declared,
         pending: this.#pending,
         driftOf: (listed) => this.#driftOf(listed),
-        countChanges: () => this.#countChanges(),
+        kernel: this.#kernel,
         signal,
       });
       signal.throwIfAborted();
@@ -96,15 +98,18 @@ export class NftHost implements RulesHost<NftPlan> {
     this.#pending = { wayBack, sets: this.#pending?.sets ?? null };
   }
 
-  async load({ id, change, parts, changes, kept, wayBack }: NftPlan): Promise<void> {
+  async load({ id, change, parts, version, kept, wayBack }: NftPlan): Promise<void> {
     const { outline } = change;
     await this.#changeKernel(async () => {
-      const isListed = this.#countChanges() === changes;
+      const isListed = this.#kernel.version === version;
       const present = isListed ? parts : await this.#listParts(outline);
       await commitChange(change, present, kept, this.#dependencies.sets);
     });
     this.#pending = { wayBack, sets: change.newSets };
-    this.#baseline = baselineOf(id, outline.tables.keys(), false).catch(() => null);
+    this.#baseline = this.#kernel
+      .listLoaded([...outline.tables.keys()])
+      .then((it) => baselineOf(id, it, false))
+      .catch(() => null);
   }
 
   async saveConfirmed({ id, change }: NftPlan): Promise<void> {
@@ -129,25 +134,21 @@ export class NftHost implements RulesHost<NftPlan> {
     if (expected !== null) await this.#drift.noteBoot(expected);
   }
 
-  /** @returns false if a change has come between @throws {Error} If nft fails. */
-  async checkDrift(): Promise<boolean> {
+  /** It does nothing unless the kernel's rules have changed. @throws {Error} If nft fails. */
+  async checkDrift(): Promise<void> {
     await this.#baselineSaved;
     const [{ expected }, { signal }] = [this.#site, this.#checks];
     const isCurrent = (): boolean => !signal.aborted && this.#isComparable;
-    if (expected !== null && isCurrent()) await this.#drift.check(expected, isCurrent);
-    return isCurrent();
+    if (expected === null || !isCurrent()) return;
+    const listing = this.#kernel.watched;
+    if (listing === null || listing === this.#comparedListing) return;
+    this.#comparedListing = listing;
+    await this.#drift.check(expected, parseRuleset(listing), isCurrent);
   }
 
   async close(): Promise<void> {
     await this.#baselineSaved;
-    this.#events?.close();
-    this.#events = null;
-  }
-
-  #countChanges(): number {
-    if (this.#events?.take().hasRules ?? true) this.#changes += 1;
-    this.#events ??= new NftablesChanges();
-    return this.#changes;
+    this.#kernel.close();
   }
 
   get #isComparable(): boolean {
@@ -158,6 +159,7 @@ export class NftHost implements RulesHost<NftPlan> {
     const renew = (): void => {
       this.#checks.abort();
       this.#checks = new AbortController();
+      this.#comparedListing = null;
       this.#dependencies.onLoad();
     };
     renew();
@@ -170,7 +172,6 @@ export class NftHost implements RulesHost<NftPlan> {
   }
 
   async #driftOf(listed: readonly ListedTable[]): Promise<readonly string[] | null> {
-    await this.#baselineSaved;
     const { expected } = this.#site;
     return expected === null || !this.#isComparable ? null : await this.#drift.of(expected, listed);
   }

@@ -3,7 +3,8 @@ import { messageOf } from '../runtime/failure-text.ts';
 import { type Change, planSets, type SetPlan, transactionOf, withoutElements } from './change.ts';
 import { checkFile } from './checked-file.ts';
 import type { DeclaredSets, SetDeclarations } from './elements/declared-sets.ts';
-import { type ListedTable, listPresent, presentTables } from './listing.ts';
+import type { KernelTables } from './kernel-tables.ts';
+import { type ListedTable, presentTables } from './listing.ts';
 import type { Outline } from './outline.ts';
 import { joinOwned, type OwnPart, ownedBy, replacedPartOf } from './ownership.ts';
 import type { Ruleset } from './ruleset.ts';
@@ -16,9 +17,9 @@ import { behind, checkWayBack, type WayBack, wayBackOf } from './way-back.ts';
 export interface NftPlan {
   readonly id: string;
   readonly change: Change;
-  /** What it replaces, as the kernel had it at that count of changes. */
+  /** What it replaces, as the kernel had it in that version of `KernelTables`. */
   readonly parts: readonly OwnPart[];
-  readonly changes: number;
+  readonly version: string;
   readonly kept: SetPlan['kept'];
   readonly wayBack: WayBack;
   /** With its includes, it equals the confirmed ruleset, and the kernel has that. */
@@ -34,8 +35,7 @@ export interface PlanContext {
   readonly pending: { readonly wayBack: WayBack; readonly sets: SetDeclarations | null } | null;
   /** @returns null if the kernel is not meant to have confirmed rules */
   readonly driftOf: (listed: readonly ListedTable[]) => Promise<readonly string[] | null>;
-  /** It grows when a program changes the kernel's rules. */
-  readonly countChanges: () => number;
+  readonly kernel: Pick<KernelTables, 'version' | 'list'>;
   readonly signal: AbortSignal;
 }
 
@@ -45,15 +45,15 @@ export async function planOf(
   script: Script,
   context: PlanContext,
 ): Promise<NftPlan> {
-  const { site, declared, pending, signal } = context;
+  const { site, declared, kernel, pending, signal } = context;
   const file = await checkFile(script, name, site.expected?.tables ?? [], signal);
   const { outline, placeOf } = file;
   const warnings = [...file.warnings];
   const oldSets = pending?.sets ?? (await setsOfSite(context, warnings));
   const change = { outline, placeOf, oldSets, newSets: await declared.of(outline, signal) };
 
-  const changes = context.countChanges();
-  const listed = await listPresent(site.replacedBy(outline), { signal });
+  const { version } = kernel;
+  const listed = await kernel.list(site.replacedBy(outline), signal);
   const parts = replacedParts(listed, outline, context);
   const sets = await planSets(change, parts);
   const hasCarried = [...sets.loads.values()].some((it) => it.elements !== it.declared);
@@ -78,7 +78,7 @@ export async function planOf(
     id,
     change,
     parts,
-    changes,
+    version,
     kept: sets.kept,
     wayBack,
     isSame,

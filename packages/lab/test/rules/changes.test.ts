@@ -56,22 +56,25 @@ step('a firewall without the key is named, and nothing is loaded', async ({ fire
   await setManaged(firewalls[1], true);
 });
 
-step('the first change returns to the rules of iptables and of other programs', async (cluster) => {
-  const [fw1] = cluster.firewalls;
-  const saved = async () => (await fw1.namespace.exec('iptables-save', [])).match(/^-A .*/gm);
-  const before = await saved();
-  for (const it of cluster.firewalls)
-    await nft(it, 'table inet f2b { set s { type ipv4_addr; elements = { 10.7.0.1 }; }; }');
-  const printed = await apply(fw1, ruleset('v0'), '--confirm-within', '6s');
-  expect(printed).toMatch(/fw1: 0 of \d+ live sessions in its sample stopped/);
-  expect(await marksOf(cluster.firewalls)).toEqual(['v0', 'v0']);
-  expect(await nft(fw1, 'list tables')).toMatch(/^(?!.*f2b)(?!.*filter).*inet raftwall/s);
-  await expectRules(cluster.firewalls, '');
-  expect((await saved()).toSorted()).toEqual(before.toSorted());
-  expect(await nft(fw1, 'list set inet f2b s')).toContain('10.7.0.1');
-  await expect(fw1.raftwall.command(['rules', 'confirm'])).rejects.toThrow('it was undone');
-  await sessions.assertSurvival();
-});
+step(
+  'the first change and its undo leave the rules of iptables and of other programs',
+  async (cluster) => {
+    const [fw1] = cluster.firewalls;
+    const saved = async () => (await fw1.namespace.exec('iptables-save', [])).match(/^-A .*/gm);
+    const before = await saved();
+    for (const it of cluster.firewalls)
+      await nft(it, 'table inet f2b { set s { type ipv4_addr; elements = { 10.7.0.1 }; }; }');
+    const printed = await apply(fw1, ruleset('v0'), '--confirm-within', '6s');
+    expect(printed).toMatch(/fw1: 0 of \d+ live sessions in its sample stopped/);
+    expect(await marksOf(cluster.firewalls)).toEqual(['v0', 'v0']);
+    expect(await nft(fw1, 'list tables')).toMatch(/^(?=.*f2b)(?=.*filter).*inet raftwall/s);
+    await expectRules(cluster.firewalls, '');
+    expect((await saved()).toSorted()).toEqual(before.toSorted());
+    expect(await nft(fw1, 'list set inet f2b s')).toContain('10.7.0.1');
+    await expect(fw1.raftwall.command(['rules', 'confirm'])).rejects.toThrow('it was undone');
+    await sessions.assertSurvival();
+  },
+);
 
 step('interface names come from each firewall, and one refusal stops all', async (cluster) => {
   const [fw1, fw2] = cluster.firewalls;
@@ -90,6 +93,8 @@ step('interface names come from each firewall, and one refusal stops all', async
   await expect(apply(fw2, ruleset('other'), '--yes')).rejects.toThrow('are not confirmed yet');
   expect(await cluster.witness.raftwall.command(['rules', 'confirm'])).toContain('revision 1');
   expect(await nft(fw2, 'list chain inet fw forward')).toContain('iif "sync0" drop');
+  // The operator completes the move from iptables.
+  for (const it of cluster.firewalls) await nft(it, 'delete table ip filter; delete table ip nat');
   expect(await fw2.raftwall.command(['rules'])).toBe(text);
   expect(await apply(fw2, `\ufeff${text.trimEnd().replaceAll('\n', '\r\n')}`)).toContain(
     'No change',
@@ -117,59 +122,63 @@ step('of two changes at once, all firewalls get the same one or none', async ({ 
   expect(first).toMatch(winner ? /^fw[12]$/ : /^v1$/);
 });
 
-step('20 changes lose no session, let no banned host in, and raise no alarm', async (cluster) => {
-  const { firewalls, topology, witness } = cluster;
-  const [fw1, fw2] = firewalls;
-  writeFileSync(join(fw1.directory, 'sets.yaml'), 'sets: [{ nft: inet fw banned }]');
-  await fw1.raftwall.command(['config', 'apply', join(fw1.directory, 'sets.yaml')]);
-  await topology.hostA.ip([`address add ${bannedHost}/24 dev eth0`]);
-  await topology.hostB.exec('nft', [
-    'table ip t { chain c { type filter hook input priority 0; udp dport 7999 counter drop; }; }',
-  ]);
-  const passed = async () =>
-    Number(/packets (\d+)/.exec(await topology.hostB.exec('nft', ['list ruleset']))[1]);
-  const sender = topology.hostA.spawn(process.execPath, [
-    '-e',
-    `const it = dgram.createSocket('udp4').bind(0, '${bannedHost}');
-     setInterval(() => it.send('x', 7999, '${plan.hostB}'), 1);
-     setTimeout(process.exit, 300_000);`,
-  ]);
-  await expect.poll(passed, { timeout: 10_000 }).toBeGreaterThan(0);
-  await nft(fw1, `add element inet fw banned { ${bannedHost} timeout 1h comment "a, b }" }`);
-  await expect.poll(() => nft(fw2, 'list set inet fw banned')).toContain(bannedHost);
-  await expectHealthy(firewalls);
-  const passedBefore = await passed();
-  const arrivals = await cluster.keepOpening();
-
-  const sockets = [...firewalls, witness].map(({ raftwall }) => raftwall.socket);
-  const statuses = await statusesDuring(sockets, async () => {
-    for (let change = 1; change <= 20; change += 1) {
-      const text = ruleset(`n${change}`, { listed: `10.8.${2 * change}.0/24` });
-      await apply(firewalls[change % 2], text, '--yes');
-    }
-    await sleep(10_000);
-  });
-
-  expect(sender.exitCode).toBeNull();
-  sender.kill();
-  expect(await passed()).toBe(passedBefore);
-  const alarms = statuses.flatMap(({ health }) => health.problems.map(({ message }) => message));
-  expect([...new Set(alarms)]).toEqual([]);
-  expect(statuses.filter(({ node, ready }) => node !== 'fw3' && !ready)).toHaveLength(0);
-  expect(await arrivals.settle()).toMatchObject({ dead: [], neverOpened: 0 });
-  await sessions.assertSurvival();
-  expect(await marksOf(firewalls)).toEqual(['n20', 'n20']);
-  for (const it of firewalls)
-    expect((await nft(it, 'list set inet fw banned')).match(/\d+(\.\d+){3}/g)).toEqual([
-      '10.8.40.0',
-      bannedHost,
+step(
+  '50 changes lose no session, let no banned host in, and raise no alarm',
+  async (cluster) => {
+    const { firewalls, topology, witness } = cluster;
+    const [fw1, fw2] = firewalls;
+    writeFileSync(join(fw1.directory, 'sets.yaml'), 'sets: [{ nft: inet fw banned }]');
+    await fw1.raftwall.command(['config', 'apply', join(fw1.directory, 'sets.yaml')]);
+    await topology.hostA.ip([`address add ${bannedHost}/24 dev eth0`]);
+    await topology.hostB.exec('nft', [
+      'table ip t { chain c { type filter hook input priority 0; udp dport 7999 counter drop; }; }',
     ]);
-});
+    const passed = async () =>
+      Number(/packets (\d+)/.exec(await topology.hostB.exec('nft', ['list ruleset']))[1]);
+    const sender = topology.hostA.spawn(process.execPath, [
+      '-e',
+      `const it = dgram.createSocket('udp4').bind(0, '${bannedHost}');
+     setInterval(() => it.send('x', 7999, '${plan.hostB}'), 1);
+     setTimeout(process.exit, 600_000);`,
+    ]);
+    await expect.poll(passed, { timeout: 10_000 }).toBeGreaterThan(0);
+    await nft(fw1, `add element inet fw banned { ${bannedHost} timeout 1h comment "a, b }" }`);
+    await expect.poll(() => nft(fw2, 'list set inet fw banned')).toContain(bannedHost);
+    await expectHealthy(firewalls);
+    const passedBefore = await passed();
+    const arrivals = await cluster.keepOpening();
+
+    const sockets = [...firewalls, witness].map(({ raftwall }) => raftwall.socket);
+    const statuses = await statusesDuring(sockets, async () => {
+      for (let change = 1; change <= 50; change += 1) {
+        const text = ruleset(`n${change}`, { listed: `10.8.${2 * change}.0/24` });
+        await apply(firewalls[change % 2], text, '--yes');
+      }
+      await sleep(10_000);
+    });
+
+    expect(sender.exitCode).toBeNull();
+    sender.kill();
+    expect(await passed()).toBe(passedBefore);
+    const alarms = statuses.flatMap(({ health }) => health.problems.map(({ message }) => message));
+    expect([...new Set(alarms)]).toEqual([]);
+    expect(statuses.filter(({ node, ready }) => node !== 'fw3' && !ready)).toHaveLength(0);
+    expect(await arrivals.settle()).toMatchObject({ dead: [], neverOpened: 0 });
+    await sessions.assertSurvival();
+    expect(await marksOf(firewalls)).toEqual(['n50', 'n50']);
+    for (const it of firewalls)
+      expect((await nft(it, 'list set inet fw banned')).match(/\d+(\.\d+){3}/g)).toEqual([
+        '10.8.100.0',
+        bannedHost,
+      ]);
+  },
+  600_000,
+);
 
 step('a ban stays one through a reload by hand', async ({ firewalls: [fw1] }) => {
   await fw1.namespace.exec('nft', ['-f', join(fw1.dataDirectory, 'rules/confirmed.nft')]);
   await expect.poll(() => nft(fw1, 'list set inet fw banned')).toContain(bannedHost);
-  expect(await marksOf([fw1])).toEqual(['n20']);
+  expect(await marksOf([fw1])).toEqual(['n50']);
 });
 
 step('history, diff, rollback and the timeline cover the rules', async ({ firewalls }) => {
@@ -179,14 +188,14 @@ step('history, diff, rollback and the timeline cover the rules', async ({ firewa
     by: 'local administrator on fw1',
     summary: 'apply: rules, lines +2 -2',
   });
-  expect(await fw2.raftwall.command(['rules', 'history', `${last.revision}`])).toContain('"n20"');
+  expect(await fw2.raftwall.command(['rules', 'history', `${last.revision}`])).toContain('"n50"');
   expect(await fw2.raftwall.command(['rules', 'diff', join(fw2.directory, 'site.nft')])).toMatch(
-    /^- .*"n20"\n\+ .*"n19"$/m,
+    /^- .*"n50"\n\+ .*"n49"$/m,
   );
   await fw2.raftwall.command(['rules', 'rollback', '--yes']);
-  expect(await marksOf(firewalls)).toEqual(['n19', 'n19']);
+  expect(await marksOf(firewalls)).toEqual(['n49', 'n49']);
   expect(await fw2.raftwall.command(['config', 'rollback', '0'])).toContain('The rules stay');
-  expect(await fw1.raftwall.command(['rules'])).toContain('"n19"');
+  expect(await fw1.raftwall.command(['rules'])).toContain('"n49"');
   const events = parseEvents(await fw1.raftwall.command(['events', '--json']));
   expect(events.map(({ message }) => message).join('\n')).toMatch(
     /The local administrator changed the rules .* \(rollback to \d+: rules, lines \+2 -2\)/,

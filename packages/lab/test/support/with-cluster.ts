@@ -28,7 +28,7 @@ export const withMachines = Cluster.use;
 export function sharedCluster(
   options: ClusterOptions,
   start: (cluster: Cluster) => Promise<void> = (cluster) => cluster.start(),
-): (name: string, scenario: (cluster: Cluster) => Promise<void>) => void {
+): (name: string, scenario: (cluster: Cluster) => Promise<void>, timeoutMs?: number) => void {
   let cluster: Cluster;
   let isIntact = false;
   // A scenario that times out neither returns nor throws, so the cluster counts as broken while one runs.
@@ -42,9 +42,13 @@ export function sharedCluster(
     await attempt(start);
   });
   afterAll(() => cluster?.remove({ keep: !isIntact }));
-  return (name, scenario) =>
-    it(name, async ({ skip }) => {
-      skip(!isIntact, 'an earlier test on this cluster failed');
-      await attempt(scenario);
-    });
+  return (name, scenario, timeoutMs) =>
+    it(
+      name,
+      async ({ skip }) => {
+        skip(!isIntact, 'an earlier test on this cluster failed');
+        await attempt(scenario);
+      },
+      timeoutMs,
+    );
 }

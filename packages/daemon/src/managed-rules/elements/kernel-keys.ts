@@ -4,6 +4,22 @@ import { inSlices } from '../../runtime/pacing.ts';
 import { fieldsOf, type SetElement } from './element.ts';
 
 const interfaceNameBytes = 16;
+/** nft lists a protocol by its name. */
+const protocols = new Map(
+  Object.entries({
+    icmp: 1,
+    igmp: 2,
+    tcp: 6,
+    udp: 17,
+    dccp: 33,
+    gre: 47,
+    esp: 50,
+    ah: 51,
+    'ipv6-icmp': 58,
+    sctp: 132,
+    udplite: 136,
+  }),
+);
 
 export async function startsOfAll(elements: readonly SetElement[]): Promise<string[]> {
   const starts: string[] = [];
@@ -32,6 +48,7 @@ function latin1(bytes: Uint8Array): string {
 
 function formsOf(field: string): string[] {
   if (field.startsWith('"')) return [field.slice(1, -1).padEnd(interfaceNameBytes, '\0')];
+  if (protocols.has(field)) return [String.fromCharCode(protocols.get(field)!)];
   const [first = ''] = field.split(/[/-]/);
   if (/^(?:[\da-f]{2}:){5}[\da-f]{2}$/i.test(first))
     return [latin1(Buffer.from(first.replaceAll(':', ''), 'hex'))];
