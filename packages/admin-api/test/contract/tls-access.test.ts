@@ -80,7 +80,7 @@ describe('over a real TLS socket', () => {
         isOpen: security === undefined,
         isRead:
           method === 'get' &&
-          !/^\/v1\/(snapshot|bugreport|rules|join-tokens|api-tokens)$/.test(path),
+          !/^\/v1\/(snapshot|bugreport|rules(\/local-files)?|join-tokens|api-tokens)$/.test(path),
       })),
     );
   });
