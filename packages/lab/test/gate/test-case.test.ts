@@ -1,5 +1,12 @@
 import { expect } from 'vitest';
-import { type Cluster, conntrackView, plan, type Traffic } from '../../src/index.ts';
+import {
+  type Cluster,
+  conntrackView,
+  plan,
+  reniceThreads,
+  type Traffic,
+  unitEnvironment,
+} from '../../src/index.ts';
 import { expectStableUnderLoad, requestOf } from '../support/api-load.ts';
 import { metricOf } from '../support/metric.ts';
 import { crash, Sessions } from '../support/sessions.ts';
@@ -8,7 +15,7 @@ import { sharedCluster } from '../support/with-cluster.ts';
 
 const OTHER_SESSIONS = 20;
 
-const step = sharedCluster({ rules: { ipv6: true, dnat: true } });
+const step = sharedCluster({ rules: { ipv6: true, dnat: true }, environment: unitEnvironment });
 
 /** The same sessions last through all steps: 200 and ssh with SNAT, and others over IPv6 and with DNAT. */
 let sessions: Sessions;
@@ -36,6 +43,7 @@ step(`the daemons run on Node.js ${process.version}`, async ({ firewalls }) => {
 });
 
 step('every kernel gets every session, with its NAT', async (cluster) => {
+  cluster.firewalls.forEach(reniceThreads);
   sessions = await Sessions.open(cluster);
   const targets = [
     { host: plan.hostB6, echoPort: 7001 },
