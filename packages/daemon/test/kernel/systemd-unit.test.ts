@@ -234,7 +234,7 @@ vrrp:
     expect(used.filter((name) => !allowed.has(name))).toEqual([]);
   });
 
-  /** The second change is not confirmed. It removes a table of iptables. */
+  /** The second change is not confirmed. Its flush leaves the table of iptables. */
   function changeRules(): void {
     const apply = (text: string, ...options: string[]): void => {
       const words = ['--socket', `${directory}/run/raftwall.sock`, 'rules', 'apply', '-'];
@@ -248,7 +248,7 @@ vrrp:
     apply('include "local.nft"', '--yes');
     expect(readFileSync(`${directory}/state/rules/confirmed.nft`, 'utf8')).toContain('first');
     apply(`flush ruleset\n${table('second')}`, '--confirm-within', '1h');
-    expect(inside('nft', 'list', 'ruleset')).toMatch(/^(?!.*FORWARD).*10\.0\.0\.9.*second/s);
+    expect(inside('nft', 'list', 'ruleset')).toMatch(/FORWARD.*10\.0\.0\.9.*second/s);
   }
 
   /** strace stands between the test and the daemon. */
