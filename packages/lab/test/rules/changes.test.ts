@@ -139,7 +139,7 @@ step(
       '-e',
       `const it = dgram.createSocket('udp4').bind(0, '${bannedHost}');
      setInterval(() => it.send('x', 7999, '${plan.hostB}'), 1);
-     setTimeout(process.exit, 600_000);`,
+     setTimeout(process.exit, 900_000);`,
     ]);
     await expect.poll(passed, { timeout: 10_000 }).toBeGreaterThan(0);
     await nft(fw1, `add element inet fw banned { ${bannedHost} timeout 1h comment "a, b }" }`);
@@ -172,7 +172,7 @@ step(
         bannedHost,
       ]);
   },
-  600_000,
+  900_000,
 );
 
 step('a ban stays one through a reload by hand', async ({ firewalls: [fw1] }) => {

@@ -20,8 +20,12 @@ async function failureWithin(limitMs: number, command: Promise<unknown>): Promis
 step('U8 up names the included file that a firewall lacks', async (cluster) => {
   const file = sharedFile(2, { more: 'rules: { managed: true }\n' });
   [fw1, fw2] = [1, 2].map((n) => described(cluster, n, file));
-  const rules = await fw1.namespace.exec('nft', ['list', 'ruleset']);
-  for (const it of [fw1, fw2]) it.write(LOCAL, local);
+  const listed = await fw1.namespace.exec('nft', ['list', 'ruleset']);
+  // A file cannot replace the tables of iptables.
+  const rules = listed.replaceAll('table ip ', 'table ip site_');
+  // The revision would have a copy of a file that is equal on both.
+  fw1.write(LOCAL, `${local}define ID = 1\n`);
+  fw2.write(LOCAL, local);
   await upAll([fw1, fw2]);
   await expectGreen([fw1, fw2]);
   fw1.write('new.nft', `flush ruleset\ninclude "local.nft"\n${rules}`);
