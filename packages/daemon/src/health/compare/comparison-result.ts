@@ -17,7 +17,10 @@ export class ComparisonResult {
       (it) => problemKinds[it.code as HealthCode].risksSessions && !hasCode(this.problems, it),
     );
     if (stage !== 'settling') {
-      const uncertain = stage === 'slow' ? newRisks.filter(dependsOnListings) : [];
+      // A member that has just joined may not have applied the cluster settings yet.
+      const isUncertain = (it: Problem): boolean =>
+        dependsOnListings(it) || (it.code === 'settings-differ' && !isComparable);
+      const uncertain = stage === 'slow' ? newRisks.filter(isUncertain) : [];
       this.problems = found.filter((it) => !uncertain.includes(it));
       this.members = uncertain.length === 0 ? listed : [];
       return stage === 'settled';
