@@ -76,6 +76,9 @@ const TimelineSchema = schemaOf<Timeline>()(
   ),
 );
 
+/** Their messages can quote a rule. */
+const codesWithRules = ['rules-differ', 'rules-drift', 'rules-not-loaded', 'settings-not-applied'];
+
 const empty: Timeline = { events: [], truncated: false, members: [], warnings: [] };
 
 /** `GET /v1/timeline`. */
@@ -106,5 +109,8 @@ export function addTimelineRoutes(app: App, { timeline }: RouteContext, access: 
 }
 
 function withoutRules(event: TimelineEvent): TimelineEvent {
+  const code = `${event.details['problem']}`;
+  if (event.kind === 'problem' && codesWithRules.includes(code))
+    return { ...event, message: `${event.node} had the problem ${code}.`, sample: [] };
   return event.kind === 'rules' ? { ...event, sample: [] } : event;
 }

@@ -30,6 +30,12 @@ const rulesEvent = {
   sample: ['added: tcp dport 22 accept'],
   details: {},
 } as const;
+const driftEvent = {
+  ...rulesEvent,
+  kind: 'problem',
+  message: 'The kernel of fw1 differs: + inet fw input: tcp dport 22 accept.',
+  details: { problem: 'rules-drift' },
+} as const;
 
 export interface ApiUnderTest {
   readonly app: App;
@@ -72,7 +78,12 @@ export async function apiUnderTest(limits: Partial<ApiLimits> = {}): Promise<Api
       confirm: change,
       cancel: change,
     },
-    timeline: async () => ({ events: [rulesEvent], truncated: false, members: [], warnings: [] }),
+    timeline: async () => ({
+      events: [rulesEvent, driftEvent],
+      truncated: false,
+      members: [],
+      warnings: [],
+    }),
     node,
     registry: wholeRegistry(node).registry,
     limits: { ...DEFAULT_LIMITS, requestsPerSecondMax: 1e9, requestBurstMax: 1e9, ...limits },

@@ -8,6 +8,10 @@ it.each([
   const { app } = await apiUnderTest();
   const headers = { authorization: `Bearer ${TOKENS[role]}` };
   const answer = await app.inject({ url: '/v1/timeline', headers });
-  expect(answer.json().events).toMatchObject([{ kind: 'rules', sample }]);
+  expect(answer.json().events).toMatchObject([
+    { kind: 'rules', sample },
+    { kind: 'problem', sample },
+  ]);
+  expect(answer.body.includes('dport 22')).toBe(role === 'operator');
   await app.close();
 });
