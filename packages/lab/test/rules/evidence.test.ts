@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import { plan } from '../../src/index.ts';
 import { statusesDuring } from '../support/health-poll.ts';
 import { sharedCluster } from '../support/with-cluster.ts';
-import { apply, expectHealthy, managed, marksOf, rules, ruleset } from './managed-site.ts';
+import { apply, expectHealthy, managed, marksOf, nft, rules, ruleset } from './managed-site.ts';
 
 let sessions = null;
 const step = sharedCluster({ firewalls: 2, witness: true, ...managed }, async (cluster) => {
@@ -140,4 +140,15 @@ step('R22: on full cores a good change is confirmed, without an error', async ({
   } finally {
     for (const it of burners) it.kill();
   }
+});
+
+step('a good change during a planned move waits for it, and is confirmed', async (cluster) => {
+  const master = await cluster.waitActive();
+  const standby = cluster.firewalls.find((it) => it !== master);
+  const moved = master.raftwall.command(['transfer', standby.id]);
+  await expect.poll(() => nft(master, 'list tables'), { interval: 50 }).toContain('raftwall_drill');
+  expect(await apply(standby, ruleset('moved'), '--yes')).toContain('are confirmed');
+  await moved;
+  expect(cluster.holder).toBe(standby);
+  await sessions.assertSurvival();
 });

@@ -102,7 +102,7 @@ export class ChangeWatch {
       const [traffic, ...remarks] = await Promise.all([
         sessions.conclude(),
         this.#act(async () => ({ ...nothing, failures: await linkFailures(this.#links) })),
-        this.#act(() => this.#checkAdverts()),
+        this.#act(() => this.#checkAdverts(firewall.instances())),
         this.#act(() => this.#checkProtocols(firewall)),
       ]);
       const all = (kind: keyof Remarks): string[] => remarks.flatMap((it) => it[kind]);
@@ -131,8 +131,12 @@ export class ChangeWatch {
     return remarks;
   }
 
-  async #checkAdverts(): Promise<Remarks> {
-    return { failures: await advertFailures(this.#instances), warnings: this.#advertWarnings };
+  /** The VIPs may have moved while the members waited for the end of a failback. */
+  async #checkAdverts(now: readonly RunningInstance[]): Promise<Remarks> {
+    const current = this.#instances.map(
+      (it) => now.find(({ instance }) => instance.name === it.instance.name) ?? it,
+    );
+    return { failures: await advertFailures(current), warnings: this.#advertWarnings };
   }
 
   async #checkProtocols({ ruleset, protocols }: WatchedFirewall): Promise<Remarks> {

@@ -70,6 +70,10 @@ export class CounterService {
     return answer;
   }
 
+  get isLeased(): boolean {
+    return this.#lease !== null;
+  }
+
   /** Takes or renews the lease. @throws {Error} If another move has it. */
   use<T>(drill: string, work: (lease: Lease) => Promise<T>): Promise<T> {
     const { clock, kernel } = this.#dependencies;

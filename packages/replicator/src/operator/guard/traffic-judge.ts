@@ -1,5 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { pause } from '../../tasks.ts';
+import { pause, until } from '../../tasks.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import { CounterService } from './counter-service.ts';
 import type { MovePlan } from './guard-topic.ts';
@@ -25,6 +25,7 @@ export interface TrafficJudgeDependencies {
 
 /** VRRP needs three adverts for a hand-over, and the sample must end before that. */
 const sampleMs = { planned: 2_200, handOver: 300 } as const;
+const otherMoveMsMax = 20_000;
 
 /** Chooses the traffic by which a move is judged, and has the firewalls count its packets. */
 export class TrafficJudge {
@@ -71,6 +72,8 @@ export class TrafficJudge {
       sleep: (ms: number) => pause(dependencies.clock, ms),
       close: () => counters.end(id),
     };
+    // A failback that is being judged has the counters, and its pause is not one of the new rules.
+    await until(dependencies.clock, () => !counters.isLeased, { timeoutMs: otherMoveMsMax });
     if (parts.firewall?.meter?.wasQuietFor(sampleMs.planned)) return new RulesWatch([], ports);
     try {
       const groups = options.groups.map(({ name }) => name);
