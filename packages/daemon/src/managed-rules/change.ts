@@ -2,6 +2,7 @@
 import type { DeclaredSet, SetDeclarations } from './elements/declared-sets.ts';
 import type { SetElement } from './elements/element.ts';
 import { afterChange, differing } from './elements/merge.ts';
+import { withPermanentNeighbors } from './elements/neighbors.ts';
 import { hasRanges, hasSameType, refersToObjects } from './elements/set-header.ts';
 import {
   announce,
@@ -13,8 +14,8 @@ import {
   textsOf,
 } from './elements/set-loads.ts';
 import { without } from './elements/subtraction.ts';
-import { setsIn } from './listing.ts';
-import { blanked, type Outline, type Span } from './outline.ts';
+import { elementsOf, setsIn } from './listing.ts';
+import { blanked, type Outline, placeOfSet, type Span } from './outline.ts';
 import { type OwnPart, removalOfParts } from './ownership.ts';
 import { commitTransaction, type Transaction } from './transaction.ts';
 
@@ -24,6 +25,8 @@ export interface Change {
   /** Of the rules that are replaced, and of the file. */
   readonly oldSets: SetDeclarations;
   readonly newSets: SetDeclarations;
+  /** The names of the sets whose elements have a limit or a quota that the file changes. They begin empty. */
+  readonly changedMeters: ReadonlySet<string>;
 }
 
 /** What becomes of the sets that the file declares. */
@@ -43,15 +46,47 @@ export async function planSets(change: Change, parts: readonly OwnPart[]): Promi
   const warnings: string[] = [];
   for (const [name, declared] of change.newSets) {
     const set = present.get(name);
-    const fits = set !== undefined && hasSameType(set.header, declared.header);
-    const live = fits ? await elementsFor(declared.header, set) : [];
-    if (set !== undefined && !fits && set.list !== '')
-      warnings.push(`the set ${name} gets another type, so it loses its run-time elements`);
-    const isAlike = candidates.get(name)?.header === declared.header;
+    const isCarried =
+      set !== undefined && hasSameType(set.header, declared.header) && !isReset(change, name);
+    const live = isCarried ? await elementsFor(declared.header, set) : [];
+    const isAlike = isCarried && candidates.get(name)?.header === declared.header;
     if (isAlike && (await needsNoLoad(change.oldSets.get(name), declared, live))) kept.add(name);
-    else loads.set(name, await loadOf(change, name, live));
+    else loads.set(name, await loadOf(change, name, live, warnings));
+  }
+  for (const [name, set] of present) {
+    const next = change.newSets.get(name);
+    if (next !== undefined && hasSameType(set.header, next.header)) continue;
+    const declared = change.oldSets.get(name)?.elements ?? [];
+    const lost = await without(await elementsOf(set), declared, {
+      hasRanges: hasRanges(set.header),
+    });
+    if (lost.length > 0)
+      warnings.push(
+        `the set ${name} is removed, or gets another type, so it loses its run-time elements`,
+      );
   }
   return { kept, loads, warnings };
+}
+
+/** A rule copies its limit into each element that it adds, and the kernel then uses only that copy. */
+export function changedMeters(before: Outline | null, after: Outline): Set<string> {
+  const metersOf = (body: string): Map<string, string> => {
+    const meters = new Map<string, string>();
+    for (const [, set = '', inside = ''] of body.matchAll(/@([\w./-]+)\s*\{([^{}]*)\}/g))
+      if (/\b(limit|quota|ct count)\b/.test(inside))
+        meters.set(set, `${meters.get(set) ?? ''}${inside}`);
+    return meters;
+  };
+  const [old, next] = [metersOf(before?.body ?? ''), metersOf(after.body)];
+  // The value of a variable is not known here.
+  const differs = (set: string): boolean =>
+    old.get(set) !== next.get(set) || next.get(set)!.includes('$');
+  return new Set([...old.keys(), ...next.keys()].filter(differs));
+}
+
+/** @param set `FAMILY TABLE SET` */
+export function isReset({ changedMeters }: Change, set: string): boolean {
+  return changedMeters.has(set.slice(set.lastIndexOf(' ') + 1));
 }
 
 export async function transactionOf(
@@ -83,7 +118,11 @@ export async function commitChange(
     const loads = new Map<string, SetLoad>();
     for (const [name, { header }] of change.newSets) {
       if (kept.has(name)) continue;
-      const set = await liveSet(parts, name, (it) => hasSameType(it, header));
+      const set = await liveSet(
+        parts,
+        name,
+        (it) => hasSameType(it, header) && !isReset(change, name),
+      );
       loads.set(name, await loadOf(change, name, set ? await elementsFor(header, set) : []));
     }
     await announce(source, loads);
@@ -95,12 +134,12 @@ export async function commitChange(
 }
 
 /** The body of a file without the elements of these sets. */
-export function withoutElements({ tables, body }: Outline, sets: readonly string[]): string {
+export function withoutElements(outline: Outline, sets: readonly string[]): string {
   const fillersOf = (set: string): readonly Span[] => {
-    const cut = set.lastIndexOf(' ');
-    return tables.get(set.slice(0, cut))?.fillers.get(set.slice(cut + 1)) ?? [];
+    const [table, name] = placeOfSet(outline, set);
+    return table?.fillers.get(name) ?? [];
   };
-  return blanked(body, sets.flatMap(fillersOf));
+  return blanked(outline.body, sets.flatMap(fillersOf));
 }
 
 async function needsNoLoad(
@@ -117,11 +156,17 @@ async function loadOf(
   { oldSets, newSets }: Change,
   name: string,
   live: readonly SetElement[],
+  warnings: string[] = [],
 ): Promise<SetLoad> {
   const { header, elements: newFile } = newSets.get(name)!;
   const old = oldSets.get(name);
   const oldFile = old !== undefined && hasSameType(old.header, header) ? old.elements : [];
   const withRanges = hasRanges(header) || hasRanges(old?.header ?? '');
-  const elements = await afterChange({ oldFile, newFile, live }, withRanges);
+  const merged = await afterChange({ oldFile, newFile, live }, withRanges);
+  const elements = merged === newFile ? merged : await withPermanentNeighbors(merged, header);
+  if (elements !== merged)
+    warnings.push(
+      `nft merges elements of the set ${name} with adjacent ranges of the file, so they lose their timeout`,
+    );
   return { elements, declared: newFile, declaredBefore: oldFile, restored: [] };
 }

@@ -1,4 +1,5 @@
 // The differences between the rules that a firewall has loaded and those that its kernel has now.
+import { isDeepStrictEqual } from 'node:util';
 import { runTool } from '../runtime/tool-output.ts';
 import type { ListedTable } from './listing.ts';
 
@@ -55,6 +56,10 @@ export function driftOf({ lines: loaded }: Baseline, tables: readonly ListedTabl
   }
   if (drift.length <= shownLinesMax) return drift;
   return [...drift.slice(0, shownLinesMax), `and ${drift.length - shownLinesMax} more`];
+}
+
+export function differ(a: readonly ListedTable[], b: readonly ListedTable[]): boolean {
+  return !isDeepStrictEqual(linesOf(a), linesOf(b));
 }
 
 /** The elements of sets are left out, because programs and packets change them. */

@@ -189,7 +189,11 @@ export class ManagedRules {
     try {
       if (this.#refusal !== null) throw new Error(this.#refusal);
       await this.follow();
-      const { warnings, isSame, drift } = await this.#keeper.check(change, isDryRun);
+      const { warnings, isSame, drift, forgotten } = await this.#keeper.check(change, isDryRun);
+      if (forgotten.length > 0)
+        throw new Error(
+          `it boots with tables that the file lacks: ${forgotten.join(', ')}. Add them to the file. To remove them, begin the file with: flush ruleset`,
+        );
       return { errors: [], warnings, isFirewall: true, isSame, drift };
     } catch (error) {
       return { ...failure(error), isFirewall: true, isSame: false, drift: [] };

@@ -1,6 +1,6 @@
 import type { BootRules } from './boot/boot-rules.ts';
 import { commitChange } from './change.ts';
-import { type Baseline, baselineOf } from './drift.ts';
+import { type Baseline, baselineOf, differ } from './drift.ts';
 import { DriftWatch } from './drift-watch.ts';
 import { DeclaredSets } from './elements/declared-sets.ts';
 import type { SetSource } from './elements/set-loads.ts';
@@ -47,7 +47,7 @@ export class NftHost implements RulesHost<NftPlan> {
 
   constructor(dependencies: NftHostDependencies) {
     this.#dependencies = dependencies;
-    this.#site = new SiteRules(dependencies.boot, dependencies.files);
+    this.#site = new SiteRules(dependencies.boot);
     this.#kernel = new KernelTables(dependencies.watch);
     this.#drift = new DriftWatch(dependencies.files);
   }
@@ -103,6 +103,9 @@ export class NftHost implements RulesHost<NftPlan> {
     await this.#changeKernel(async () => {
       const isListed = this.#kernel.version === version;
       const present = isListed ? parts : await this.#listParts(outline);
+      // The way back lacks such a change, and nobody has seen it in the check.
+      if (!isListed && differ(parts, present))
+        throw new Error('its tables were changed with nft after the check. Try again');
       await commitChange(change, present, kept, this.#dependencies.sets);
     });
     this.#pending = { wayBack, sets: change.newSets };

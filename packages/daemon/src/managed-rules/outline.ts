@@ -22,6 +22,8 @@ export interface TableOutline {
   readonly objects: Set<string>;
   /** By the name of a set: the statements that give it its elements. */
   readonly fillers: Map<string, Span[]>;
+  /** By the name of a set: the offset of the brace that ends its declaration. */
+  readonly setEnds: Map<string, number>;
   /** Its sets and its empty chains, as statements for the scratch table. They affect no packet. */
   readonly skeleton: Placed[];
 }
@@ -61,6 +63,12 @@ export async function outlineOf(text: string): Promise<Outline> {
   const reader = new OutlineReader(text);
   await inSlices(reader.read());
   return reader.outline;
+}
+
+/** @param set `FAMILY TABLE SET` @returns the outline of its table, and its own name */
+export function placeOfSet({ tables }: Outline, set: string): [TableOutline | undefined, string] {
+  const cut = set.lastIndexOf(' ');
+  return [tables.get(set.slice(0, cut)), set.slice(cut + 1)];
 }
 
 /** The text with spaces in these spans, so that no line moves. */
@@ -165,6 +173,7 @@ class OutlineReader {
       this.#tables.set(name, {
         objects: new Set(),
         fillers: new Map(),
+        setEnds: new Map(),
         skeleton,
         parts: [],
         jumps: new Jumps(),
@@ -209,7 +218,8 @@ class OutlineReader {
     // nft will refuse it.
     if (!hasKeyword && words.length < 3) return;
     const names = hasKeyword ? rest : words;
-    const [name, object = ''] = [tableIn(names), names[isFamily(names[0]) ? 2 : 1]];
+    const objectAt = isFamily(names[0]) ? 2 : 1;
+    const [name, object = ''] = [tableIn(names), names[objectAt]];
     const table = this.#tables.get(name);
     if (table === undefined) {
       const message = `the table ${name} is not declared before this line. A ruleset can change only its own tables`;
@@ -224,7 +234,12 @@ class OutlineReader {
     else this.#noteObject(table, kind, unquoted(object), part);
     const head = `${verb} ${kind} ${scratchOf(name)} ${object}`;
     if (kind === 'chain') addToSkeleton(table, part, `add chain ${scratchOf(name)} ${object}`);
-    else if (kind !== 'flowtable') addToSkeleton(table, part, head + this.#textAfter(object, part));
+    else if (kind !== 'flowtable')
+      addToSkeleton(
+        table,
+        part,
+        head + this.#textAfter(part.words.length - names.length + objectAt, part),
+      );
   }
 
   #noteJumps({ jumps }: ReadTable, kind: string, name: string, part: Part): void {
@@ -235,6 +250,7 @@ class OutlineReader {
   #noteObject(table: TableOutline, kind: string, name: string, { inside }: Part): void {
     table.objects.add(`${kind} ${name}`);
     if (inside === null || (kind !== 'set' && kind !== 'map')) return;
+    if (!table.setEnds.has(name)) table.setEnds.set(name, inside.end);
     for (const it of this.#partsIn(inside))
       if (it.words[0] === 'elements') addFiller(table, name, it);
   }
@@ -244,10 +260,9 @@ class OutlineReader {
   }
 
   /** The rest of a statement, after one of its words. */
-  #textAfter(word: string, { words, start, end }: Part): string {
+  #textAfter(wordAt: number, { words, start, end }: Part): string {
     let at = start;
-    for (const it of words.slice(0, words.lastIndexOf(word) + 1))
-      at = this.#text.indexOf(it, at) + it.length;
+    for (const it of words.slice(0, wordAt + 1)) at = this.#text.indexOf(it, at) + it.length;
     return this.#text.slice(at, end).trimEnd();
   }
 

@@ -38,14 +38,21 @@ export function ownPartOf(table: ListedTable, owned: readonly string[]): OwnPart
 
 /**
  * The part that a file replaces or removes.
+ * @param owned by the earlier files
  * @throws {Error} If it would remove another program's chains or rules.
  */
 export function replacedPartOf(table: ListedTable, owned: Owned, outline: Outline): OwnPart {
   const { name, isOfIptables } = table;
   const isDeleted = outline.deleted.includes(name);
   if (isDeleted && !isOfIptables) return { ...table, foreignChains: [] };
+  const earlier = owned[name] ?? [];
   // Programs add their rules to the built-in chains of iptables, whoever has created those.
-  const objects = (owned[name] ?? []).filter((it) => !(isOfIptables && chainOfIptables.test(it)));
+  const mayHaveForeignRules = (object: string): boolean =>
+    chainOfIptables.test(object) &&
+    (isOfIptables || (!earlier.includes(object) && hasRules(table, object)));
+  const objects = [...earlier, ...(outline.tables.get(name)?.objects ?? [])].filter(
+    (it) => !mayHaveForeignRules(it),
+  );
   const part = ownPartOf(table, objects);
   if (isDeleted)
     throw new Error(
@@ -79,6 +86,10 @@ function removalOfPart(part: OwnPart, kept: ReadonlySet<string>): string {
     ...commands('delete', /^(set|map)$/),
     ...commands('delete', /^(?!set$|map$)/),
   ].join('');
+}
+
+function hasRules({ objects }: ListedTable, chain: string): boolean {
+  return /^\t\t(?!type |comment )/m.test(objects.get(chain)?.text ?? '');
 }
 
 function shown(chains: readonly string[]): string {

@@ -1,12 +1,22 @@
 // The check of a ruleset on one firewall. It changes nothing for packets.
 import { messageOf } from '../runtime/failure-text.ts';
-import { type Change, planSets, type SetPlan, transactionOf, withoutElements } from './change.ts';
+import {
+  type Change,
+  changedMeters,
+  planSets,
+  type SetPlan,
+  transactionOf,
+  withoutElements,
+} from './change.ts';
 import { checkFile } from './checked-file.ts';
 import type { DeclaredSets, SetDeclarations } from './elements/declared-sets.ts';
+import { isPermanent } from './elements/element.ts';
+import { defaultTimeoutOf, hasRanges } from './elements/set-header.ts';
+import { without } from './elements/subtraction.ts';
 import type { KernelTables } from './kernel-tables.ts';
-import { type ListedTable, presentTables } from './listing.ts';
+import { elementsOf, type ListedTable, presentTables, setsIn } from './listing.ts';
 import type { Outline } from './outline.ts';
-import { joinOwned, type OwnPart, ownedBy, replacedPartOf } from './ownership.ts';
+import { joinOwned, type OwnPart, replacedPartOf } from './ownership.ts';
 import type { Ruleset } from './ruleset.ts';
 import type { Script } from './script.ts';
 import type { SiteRules } from './site-rules.ts';
@@ -25,6 +35,8 @@ export interface NftPlan {
   /** With its includes, it equals the confirmed ruleset, and the kernel has that. */
   readonly isSame: boolean;
   readonly drift: readonly string[];
+  /** Tables of the former nftables.conf that it removes, although it neither names nor flushes them. */
+  readonly forgotten: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -50,7 +62,14 @@ export async function planOf(
   const { outline, placeOf } = file;
   const warnings = [...file.warnings];
   const oldSets = pending?.sets ?? (await setsOfSite(context, warnings));
-  const change = { outline, placeOf, oldSets, newSets: await declared.of(outline, signal) };
+  const newSets = await declared.of(outline, signal);
+  const change = {
+    outline,
+    placeOf,
+    oldSets,
+    newSets,
+    changedMeters: changedMeters(site.outline, outline),
+  };
 
   const { version } = kernel;
   const listed = await kernel.list(site.replacedBy(outline), signal);
@@ -73,7 +92,8 @@ export async function planOf(
   else if (exact !== null)
     wayBack = { ...saved, file: withoutElements(exact, Object.keys(saved.sets)) };
   else await checkWayBack(saved, parts, sets.kept, signal).catch(refuseWithoutWayBack);
-  const isSame = exact?.body === outline.body;
+  const lacking = drift === null ? [] : await lackingElements(oldSets, parts);
+  const isSame = exact?.body === outline.body && lacking.length === 0;
   return {
     id,
     change,
@@ -82,7 +102,8 @@ export async function planOf(
     kept: sets.kept,
     wayBack,
     isSame,
-    drift: drift ?? [],
+    drift: [...(drift ?? []), ...lacking],
+    forgotten: site.forgottenBy(outline).filter((it) => listed.some(({ name }) => name === it)),
     warnings,
   };
 }
@@ -93,7 +114,7 @@ export function replacedParts(
   outline: Outline,
   { site, pending }: Pick<PlanContext, 'site' | 'pending'>,
 ): OwnPart[] {
-  const owned = joinOwned(site.owned, pending?.wayBack.owned ?? {}, ownedBy(outline));
+  const owned = joinOwned(site.owned, pending?.wayBack.owned ?? {});
   return listed.map((it) => replacedPartOf(it, owned, outline));
 }
 
@@ -110,6 +131,25 @@ async function setsOfSite(
     );
     return new Map();
   }
+}
+
+/** In the form of drift: the sets that lack permanent elements of the confirmed file. */
+async function lackingElements(
+  sets: SetDeclarations,
+  parts: readonly OwnPart[],
+): Promise<string[]> {
+  const lines: string[] = [];
+  for (const [name, set] of setsIn(parts)) {
+    const declared =
+      defaultTimeoutOf(set.header) === null ? sets.get(name)?.elements.filter(isPermanent) : [];
+    if (!declared?.length) continue;
+    const [first, ...others] = await without(declared, await elementsOf(set), {
+      hasRanges: hasRanges(set.header),
+    });
+    const more = others.length > 0 ? ` and ${others.length} more` : '';
+    if (first !== undefined) lines.push(`- ${name.replace(/\S+$/, 'set $&')}: ${first.key}${more}`);
+  }
+  return lines;
 }
 
 function refuseWithoutWayBack(error: unknown): never {

@@ -2,7 +2,6 @@ import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { replaceFile } from '../setup/replace-file.ts';
 import type { Baseline } from './drift.ts';
-import type { Owned } from './ownership.ts';
 import type { FormerWayBack, WayBack } from './way-back.ts';
 
 /** What raftwalld knows of this kernel's rules. The files are beside the second copy of the ruleset, so they outlast the data directory. */
@@ -27,7 +26,7 @@ export class RulesFiles {
   }
 
   writeWayBack(wayBack: WayBack): Promise<void> {
-    return write(this.#pathOf('undo'), `${this.#boot}\n${JSON.stringify(wayBack)}`, false);
+    return write(this.#pathOf('undo'), `${this.#boot}\n${JSON.stringify(wayBack)}`);
   }
 
   async removeWayBack(): Promise<void> {
@@ -35,21 +34,17 @@ export class RulesFiles {
       if ((await read(it)) !== null) await rm(it);
   }
 
-  readBaseline(): Promise<Baseline | null> {
-    return this.#readIfWhole('loaded.json');
+  /** A power cut may have left the file empty. */
+  async readBaseline(): Promise<Baseline | null> {
+    try {
+      return JSON.parse((await read(this.#pathOf('loaded.json'))) ?? 'null');
+    } catch {
+      return null;
+    }
   }
 
   writeBaseline(baseline: Baseline): Promise<void> {
-    return write(this.#pathOf('loaded.json'), JSON.stringify(baseline), false);
-  }
-
-  /** The tables of the nftables.conf that the setup has taken over, as far as no revision has replaced them. */
-  async readInherited(): Promise<Owned> {
-    return (await this.#readIfWhole<Owned>('inherited.json')) ?? {};
-  }
-
-  writeInherited(owned: Owned): Promise<void> {
-    return write(this.#pathOf('inherited.json'), JSON.stringify(owned), true);
+    return write(this.#pathOf('loaded.json'), JSON.stringify(baseline));
   }
 
   #pathOf(name: string): string {
@@ -60,15 +55,6 @@ export class RulesFiles {
     const [content, start] = [await read(path), `${this.#boot}\n`];
     return content?.startsWith(start) ? JSON.parse(content.slice(start.length)) : null;
   }
-
-  /** A power cut may have left the file empty. */
-  async #readIfWhole<Content>(name: string): Promise<Content | null> {
-    try {
-      return JSON.parse((await read(this.#pathOf(name))) ?? 'null');
-    } catch {
-      return null;
-    }
-  }
 }
 
 /** @returns null if the file does not exist */
@@ -78,7 +64,7 @@ function read(path: string): Promise<string | null> {
   );
 }
 
-async function write(path: string, content: string, isSynced: boolean): Promise<void> {
+async function write(path: string, content: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  await replaceFile(path, content, { draft: `${path}.draft`, isSynced });
+  await replaceFile(path, content, { draft: `${path}.draft`, isSynced: false });
 }

@@ -1,4 +1,5 @@
 import { runTool } from '../runtime/tool-output.ts';
+import { outlineOf, placeOfSet } from './outline.ts';
 import { lineAt } from './script.ts';
 
 /** One change of the kernel's rules. Its three texts follow each other. */
@@ -30,9 +31,10 @@ export function commitTransaction(transaction: Transaction): Promise<void> {
 
 async function runNft(
   options: readonly string[],
-  { removal, body, elements = new Map(), placeOf }: Transaction,
+  transaction: Transaction,
   limits: { readonly memoryMiBMax?: number; readonly signal?: AbortSignal | undefined },
 ): Promise<void> {
+  const { removal, body, elements = new Map(), placeOf } = await withCatchAllsInBody(transaction);
   const additions = [...elements]
     .filter(([, texts]) => texts.length > 0)
     .map(([set, texts]) => `add element ${set} {\n${texts.join(',\n')}\n}\n`);
@@ -62,6 +64,25 @@ async function runNft(
   const errors = [...stderr.matchAll(/^\/dev\/stdin:(\d+):[\d-]+: Error: (.*)/gm)];
   const texts = errors.map(([, line, message = '']) => errorText(Number(line), message));
   throw new Error(texts.length === 0 ? error : [...new Set(texts)].join('\n'));
+}
+
+/** nft 1.0.6 crashes at `add element` if a set of ranges has the element `*`. So such a set gets its elements in its declaration. */
+async function withCatchAllsInBody(transaction: Transaction): Promise<Transaction> {
+  const elements = new Map(transaction.elements);
+  const sets = [...elements].filter(([, texts]) => texts.some((it) => it.startsWith('*')));
+  if (sets.length === 0) return transaction;
+  const outline = await outlineOf(transaction.body);
+  const places = sets.flatMap(([set, texts]) => {
+    const [table, name] = placeOfSet(outline, set);
+    const at = table?.setEnds.get(name);
+    return at === undefined ? [] : { set, texts, at };
+  });
+  let { body } = transaction;
+  for (const { set, texts, at } of places.sort((a, b) => b.at - a.at)) {
+    body = `${body.slice(0, at)}; elements = { ${texts.join(', ')} }; ${body.slice(at)}`;
+    elements.delete(set);
+  }
+  return { ...transaction, body, elements };
 }
 
 function adviceFor(message: string): string {

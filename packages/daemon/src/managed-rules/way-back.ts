@@ -1,8 +1,9 @@
 // The kernel as it was before a change, and the undo that loads it.
 import { listLinks } from '@raftwall/netlink/internal';
-import type { Change, SetPlan } from './change.ts';
+import { type Change, isReset, type SetPlan } from './change.ts';
 import { type SetElement, uptimeMs } from './elements/element.ts';
 import { afterUndo } from './elements/merge.ts';
+import { withPermanentNeighbors } from './elements/neighbors.ts';
 import { hasInterfaceIndexes, hasRanges, hasSameType } from './elements/set-header.ts';
 import {
   announce,
@@ -55,6 +56,8 @@ interface SavedSet {
   readonly loaded: ListedSet | null;
   /** The elements that the earlier file declares. */
   readonly declared: string;
+  /** The elements that the change's rules add have another limit, so an undo does not keep them. */
+  readonly isReset: boolean;
 }
 
 /** What release 0.6.0 has saved for a change that was unconfirmed when its raftwalld was killed. */
@@ -72,10 +75,11 @@ const placeOf = (line: number): string => `line ${line} of the earlier rules`;
 /** @param parts listed with their elements */
 export async function wayBackOf(
   id: string,
-  { outline, oldSets, newSets }: Change,
+  change: Change,
   parts: readonly OwnPart[],
   { loads }: SetPlan,
 ): Promise<WayBack> {
+  const { outline, oldSets, newSets } = change;
   const listOf = async (elements: readonly SetElement[]): Promise<string> =>
     (await textsOf(elements)).join(',');
   const sets: Record<string, SavedSet> = {};
@@ -87,7 +91,7 @@ export async function wayBackOf(
       atMs: uptimeMs(),
     };
     const declared = await listOf(oldSets.get(name)?.elements ?? []);
-    sets[name] = { before, loaded: loaded ?? null, declared };
+    sets[name] = { before, loaded: loaded ?? null, declared, isReset: isReset(change, name) };
   }
   return {
     id,
@@ -152,20 +156,24 @@ export async function checkWayBack(
 /** It may be repeated, also if the change was never loaded. @throws {Error} If nothing has changed. */
 export async function goBack(wayBack: WayBack, source: SetSource): Promise<void> {
   const tables = await listPresent(Object.keys(wayBack.owned), { isTerse: true });
-  const parts = tables.map((it) => ownPartOf(it, wayBack.owned[it.name]!));
+  const own = tables.map((it) => ownPartOf(it, wayBack.owned[it.name]!));
+  // A chain that was added since the change may use the site's chains and sets. It then goes with them.
+  const whole = tables.map((it, at) => (it.isOfIptables ? own[at]! : { ...it, foreignChains: [] }));
+  const scopes = own.some((it) => it.foreignChains.length > 0) ? [own, whole] : [own];
   let failure: unknown;
   // An element that was added meanwhile may not fit into the earlier set, and the earlier rules matter more.
-  for (const kept of ['in-place', 'all', 'of-unchanged-sets', 'none'] as const) {
-    const { transaction, loads } = await undoOf(wayBack, parts, kept);
-    await announce(source, loads);
-    // Only the listing can do without an interface that has gone.
-    for (const body of [wayBack.file ?? [], transaction.body].flat())
-      try {
-        return await commitTransaction({ ...transaction, body });
-      } catch (error) {
-        failure = error;
-      }
-  }
+  for (const kept of ['in-place', 'all', 'of-unchanged-sets', 'none'] as const)
+    for (const parts of scopes) {
+      const { transaction, loads } = await undoOf(wayBack, parts, kept);
+      await announce(source, loads);
+      // Only the listing can do without an interface that has gone.
+      for (const body of [wayBack.file ?? [], transaction.body].flat())
+        try {
+          return await commitTransaction({ ...transaction, body });
+        } catch (error) {
+          failure = error;
+        }
+    }
   throw failure;
 }
 
@@ -188,7 +196,7 @@ async function undoOf(
       kept === 'of-unchanged-sets'
         ? other === header
         : kept !== 'none' && hasSameType(other, header);
-    const set = await liveSet(parts, name, isMerged);
+    const set = saved.isReset ? null : await liveSet(parts, name, isMerged);
     const load = await undoOfSet(saved, set && (await elementsFor(header, set)));
     const texts = await textsOf(load.elements);
     loads.set(name, load);
@@ -204,7 +212,8 @@ async function undoOfSet(saved: SavedSet, live: readonly SetElement[] | null): P
   if (live === null) return { elements: before, declared, declaredBefore: [], restored: before };
   const loaded = saved.loaded === null ? before : await elementsOf(saved.loaded);
   const withRanges = hasRanges(saved.before.header) || hasRanges(saved.loaded?.header ?? '');
-  const elements = await afterUndo({ before, loaded, live }, withRanges);
+  const merged = await afterUndo({ before, loaded, live }, withRanges);
+  const elements = await withPermanentNeighbors(merged, saved.before.header);
   const restored = await without(elements, live, { hasRanges: false });
   return { elements, declared, declaredBefore: [], restored };
 }

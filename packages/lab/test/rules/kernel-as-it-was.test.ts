@@ -169,6 +169,90 @@ it('rules that nft lists in a form with another meaning, or that it refuses, are
   expect(await bytecode()).toEqual(before);
 });
 
+it('a map of ranges with a catch-all goes through a change and its undo', async () => {
+  const map =
+    'map m { type ipv4_addr : verdict; flags interval; elements = { 10.0.1.0/24 : accept, * : drop } }';
+  const firewall = await firewallWith(site(map, 'ip saddr vmap @m'));
+  for (const byHand of ['list tables', 'add rule inet fw forward counter']) {
+    await firewall.nft(byHand);
+    const before = await listing(firewall);
+    await firewall.apply(site(map, 'drop'), ...unconfirmed);
+    await firewall.raftwall('rules', 'cancel');
+    expect(await listing(firewall)).toEqual(before);
+  }
+});
+
+it('a declared range does not expire with the ban that nft merges it with', async () => {
+  const set = (more) => `set s { type ipv4_addr; flags interval, timeout; auto-merge; ${more} }`;
+  const firewall = await firewallWith(site(set('')));
+  await firewall.nft('add element inet fw s { 10.0.0.255 timeout 1h, 10.5.0.1 timeout 1h }');
+  expect(await firewall.apply(site(set('elements = { 10.0.1.0/24 };')), '--yes')).toContain(
+    'lose their timeout',
+  );
+  expect(await elementsOf(firewall, 'set inet fw s')).toEqual([
+    '10.0.0.255-10.0.1.255',
+    '10.5.0.1 timeout 1h',
+  ]);
+});
+
+it('a chain by hand that uses the unconfirmed rules does not keep them in force', async () => {
+  const firewall = await firewallWith(site('chain logged { }'));
+  const before = await listing(firewall);
+  await firewall.apply(site('chain logged { }', 'drop'), ...unconfirmed);
+  await firewall.nft('table inet fw { chain emergency { jump logged; }; }');
+  await firewall.raftwall('rules', 'cancel');
+  expect(await listing(firewall)).toEqual(before);
+});
+
+it('a new limit holds for the hosts that a rule has added before, and its undo too', async () => {
+  const limited = (rate) =>
+    site(
+      'set s { type ipv4_addr; flags dynamic; }',
+      `update @s { ip saddr limit rate over ${rate}/second } drop`,
+    );
+  const firewall = await firewallWith(limited(1000));
+  const rates = async () => {
+    await firewall.path.probe();
+    return [...new Set((await firewall.nft('list set inet fw s')).match(/\d+(?=\/second)/g))];
+  };
+  expect(await rates()).toEqual(['1000']);
+  await firewall.apply(limited(5), ...unconfirmed);
+  expect(await rates()).toEqual(['5']);
+  await firewall.raftwall('rules', 'cancel');
+  expect(await rates()).toEqual(['1000']);
+});
+
+it('a rule by hand between the check and the load stops the change', async () => {
+  const set = 'set s { type ipv4_addr; }';
+  const firewall = await firewallWith(site(set));
+  const byHand = '$real insert rule inet fw forward ip saddr 10.0.1.0 drop';
+  interpose(
+    firewall,
+    `case "$*" in "list sets inet" | "list table inet fw") $real "$@"; exec ${byHand} ;; esac`,
+  );
+  await expect(firewall.apply(site(set, 'counter'), ...unconfirmed)).rejects.toThrow(
+    'were changed with nft after the check',
+  );
+  expect((await firewall.path.probe()).join()).not.toContain('10.0.1.0');
+});
+
+it('R16: the same file gives a flushed set its elements again', async () => {
+  const text = `define blocked = { 10.0.1.0, 10.0.2.0 }\n${site('set blocked { type ipv4_addr; }')}add element inet fw blocked $blocked`;
+  const firewall = await firewallWith(text);
+  await firewall.nft('flush set inet fw blocked');
+  expect(await firewall.diff(text)).toMatch(/- inet fw set blocked: 10.0.[12].0 and 1 more/);
+  await firewall.apply(text, '--yes');
+  expect(await elementsOf(firewall, 'set inet fw blocked')).toHaveLength(2);
+});
+
+it('a permanent ban outlasts a default timeout, and another spelling of the type', async () => {
+  const firewall = await firewallWith(site('set s { type ipv4_addr; }'));
+  await firewall.nft('add element inet fw s { 10.0.1.0 }');
+  await firewall.apply(site('set s { typeof ip saddr; timeout 10m; }'), '--yes');
+  expect(await elementsOf(firewall, 'set inet fw s')).toEqual(['10.0.1.0 timeout 36500d']);
+  expect(await firewall.diff(site(''))).toContain('loses its run-time elements');
+});
+
 it.for(['before', 'during'])(
   'R9: an interface that goes %s a change keeps no mistake in force',
   async (when) => {
@@ -220,7 +304,11 @@ function interpose(firewall, line) {
   const real = spawnSync('sh', ['-c', 'PATH=$PATH:/usr/sbin command -v nft'], {
     encoding: 'utf8',
   }).stdout.trim();
-  const file = firewall.write('bin/nft', `#!/bin/sh\n${line}\nexec ${real} "$@"\n`, 0o755);
+  const file = firewall.write(
+    'bin/nft',
+    `#!/bin/sh\nreal=${real}\n${line}\nexec $real "$@"\n`,
+    0o755,
+  );
   return () => rmSync(file);
 }
 

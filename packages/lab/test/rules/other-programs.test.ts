@@ -87,6 +87,13 @@ it('R7: a file that would replace a table of iptables is refused, with its chain
   expect(await rulesOf(firewall, 'ip nat')).toEqual(before);
 });
 
+it('R7: so is one that would replace a built-in chain with plain rules of iptables', async () => {
+  const firewall = await LoneFirewall.start(site(1));
+  await firewall.sh('iptables -A FORWARD -i wg0 -j DROP');
+  const translated = 'table ip filter { chain FORWARD { type filter hook forward priority 0; }; }';
+  await expect(firewall.diff(site(2, translated))).rejects.toThrow(/another program.*: FORWARD/);
+});
+
 it.for(['confirm', 'cancel'])(
   'R7: chains that a program adds to a table of the file outlast `%s`, and its removal from the file',
   async (decision) => {
@@ -115,10 +122,10 @@ it('`flush ruleset` removes the tables of the boot file, and `delete table` any 
   await firewall.nft(
     'table ip other { set s { type ipv4_addr; elements = { 10.7.0.1 }; }; chain c { }; }',
   );
-  await firewall.apply(site(2).replace('flush ruleset', ''), '--yes');
+  await expect(firewall.apply(site(2).replace('flush ruleset', ''), '--yes')).rejects.toThrow(
+    'it boots with tables that the file lacks: ip old',
+  );
   expect(await tables()).toEqual(['old', 'other']);
-  await firewall.stopDaemon('SIGTERM');
-  await firewall.startDaemon();
   await firewall.apply(site(3), '--yes');
   expect(await tables()).toEqual(['other']);
   await firewall.apply(site(3, 'delete table ip other'), '--confirm-within', '1h');

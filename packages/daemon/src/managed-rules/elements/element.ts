@@ -59,12 +59,23 @@ export function withoutStatements(element: SetElement): SetElement {
   return { ...element, options: /(?: timeout | comment ).*/s.exec(element.options)?.[0] ?? '' };
 }
 
-/** For an element that expires by the default timeout of its set. */
+/** For an element that has no timeout of its own. */
 export function withOwnTimeout(element: SetElement, timeout: string): SetElement {
-  const { options, expiresMs } = element;
-  const [, statements = '', comment = ''] = /^(.*?)( comment .*)?$/s.exec(options)!;
-  if (expiresMs === null || statements.includes(' timeout ')) return element;
+  const [, statements = '', comment = ''] = /^(.*?)( comment .*)?$/s.exec(element.options)!;
+  if (statements.includes(' timeout ')) return element;
   return { ...element, options: `${statements} timeout ${timeout}${comment}` };
+}
+
+export function isPermanent({ options, expiresMs }: SetElement): boolean {
+  return expiresMs === null && !/^[^"]* timeout /.test(options);
+}
+
+export function asPermanent(element: SetElement): SetElement {
+  return {
+    ...element,
+    expiresMs: null,
+    options: element.options.replace(/^([^"]*) timeout \w+/, '$1'),
+  };
 }
 
 /** Equal for two elements that differ only in what time and packets change. */

@@ -4,9 +4,16 @@ export function hasRanges(header: string): boolean {
   return /^\t\tflags .*\binterval\b/m.test(header);
 }
 
-/** The elements of one could be elements of the other. A `typeof` counts as a type of its own. */
+/** The elements of one may be elements of the other. Only nft knows the type of a `typeof`, so it decides about those. */
 export function hasSameType(header: string, other: string): boolean {
-  return typeOf(header) === typeOf(other);
+  const [a, b] = [typeOf(header), typeOf(other)];
+  const shapeOf = (type: string): string => type.match(/ [.:] /g)?.join('') ?? '';
+  const isDerived = [a, b].some((it) => it.includes('typeof '));
+  return isDerived ? shapeOf(a) === shapeOf(b) : a === b;
+}
+
+export function mergesRanges(header: string): boolean {
+  return header.includes('\t\tauto-merge');
 }
 
 /** The kernel does not delete a chain or an object while an element refers to it. */

@@ -12,6 +12,9 @@ import {
 import { startsOfAll } from './kernel-keys.ts';
 import { defaultTimeoutOf, statementsIn } from './set-header.ts';
 
+/** In a set with a default timeout, no element is permanent. */
+const longestTimeout = '36500d';
+
 /** The replicated sets, by the names of `setName`. */
 export interface SetSource {
   names(): readonly string[];
@@ -48,9 +51,12 @@ export async function liveSet(
 /** The elements of a set, in the form that a set with this header takes. They keep the time that they have left. */
 export async function elementsFor(header: string, set: ListedSet): Promise<readonly SetElement[]> {
   let elements = await elementsOf(set);
-  const timeout = defaultTimeoutOf(set.header);
-  if (timeout !== null && timeout !== defaultTimeoutOf(header))
-    elements = elements.map((it) => withOwnTimeout(it, timeout));
+  const [before, next] = [defaultTimeoutOf(set.header), defaultTimeoutOf(header)];
+  const keepingTime = (it: SetElement): SetElement => {
+    const timeout = it.expiresMs === null ? next && longestTimeout : before;
+    return timeout === null ? it : withOwnTimeout(it, timeout);
+  };
+  if (before !== next) elements = elements.map(keepingTime);
   return statementsIn(set.header) === statementsIn(header)
     ? elements
     : elements.map(withoutStatements);
