@@ -6,9 +6,10 @@ import { DrawnSteps } from './drawn-steps.ts';
 import { LoneFirewall, patience } from './lone-firewall.ts';
 import { ProbedPath } from './probed-path.ts';
 
-const firstSeed = Number(process.env['RAFTWALL_RULES_SEED'] ?? newSeedOr(1));
+/** Between them, the seeds of the gate have a blocked boot, another program, a rule by hand and an outage. */
+const firstSeed = Number(process.env['RAFTWALL_RULES_SEED'] ?? newSeedOr(2));
 const count = Number(
-  process.env['RAFTWALL_RULES_SEEDS'] ?? bySize({ gate: 3, long: 20, nightly: 200 }),
+  process.env['RAFTWALL_RULES_SEEDS'] ?? bySize({ gate: 4, long: 20, nightly: 200 }),
 );
 const stepCount = 30;
 
