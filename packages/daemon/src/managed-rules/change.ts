@@ -55,7 +55,8 @@ export async function planSets(change: Change, parts: readonly OwnPart[]): Promi
   }
   for (const [name, set] of present) {
     const next = change.newSets.get(name);
-    if (next !== undefined && hasSameType(set.header, next.header)) continue;
+    if (isReset(change, name) || (next !== undefined && hasSameType(set.header, next.header)))
+      continue;
     const declared = change.oldSets.get(name)?.elements ?? [];
     const lost = await without(await elementsOf(set), declared, {
       hasRanges: hasRanges(set.header),
@@ -81,7 +82,9 @@ export function changedMeters(before: Outline | null, after: Outline): Set<strin
   // The value of a variable is not known here.
   const differs = (set: string): boolean =>
     old.get(set) !== next.get(set) || next.get(set)!.includes('$');
-  return new Set([...old.keys(), ...next.keys()].filter(differs));
+  // Newer versions of nft make a named set for each `meter`, which the file does not declare.
+  const anonymous = [...after.body.matchAll(/\bmeter\s+([\w./-]+)/g)].map(([, name]) => name!);
+  return new Set([...[...old.keys(), ...next.keys()].filter(differs), ...anonymous]);
 }
 
 /** @param set `FAMILY TABLE SET` */

@@ -188,7 +188,9 @@ async function undoOf(
   const elements = new Map<string, readonly string[]>();
   for (const [name, saved] of Object.entries(sets)) {
     const { header } = saved.before;
-    if (kept === 'in-place' && saved.loaded === null && present.get(name)?.header === header) {
+    const hasStayed =
+      saved.loaded === null && !saved.isReset && present.get(name)?.header === header;
+    if (kept === 'in-place' && hasStayed) {
       inPlace.add(name);
       continue;
     }
