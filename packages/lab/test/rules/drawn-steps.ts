@@ -141,6 +141,8 @@ export class DrawnSteps {
   async unban() {
     if (this.#current.bans.length === 0) return;
     const host = this.random.pick(this.#current.bans);
+    // On a plain firewall too, nft 1.0.6 can fail to delete the end of a range that it has merged.
+    if ((await this.firewall.nft('list set inet fw banned')).includes(`-${host}`)) return;
     await this.firewall.nft(`delete element inet fw banned { ${host} }`);
     this.#changeBans((it) => it.filter((other) => other !== host));
   }
