@@ -198,13 +198,15 @@ export class DrawnSteps {
     await (this.random.chance(0.5) ? this.boot() : this.restart());
   }
 
-  /** An undo needs no disk, and a change that cannot save its way back is not loaded. */
+  /** An undo needs no disk, and no change stays that could not save its way back. */
   async fullDisk() {
     const { firewall } = this;
     if (this.pending) await firewall.withFullDisk(() => this.cancel());
     await firewall.withFullDisk(async () => {
-      const text = textOf({ ...this.#drawFile(), needsInterface: false, open: [7] });
-      await expect(firewall.apply(text, '--confirm-within', '1h')).rejects.toThrow();
+      const file = { ...this.#drawFile(), needsInterface: false, open: [7] };
+      // The daemon may free a page meanwhile. The restart must then undo the change.
+      const applied = firewall.apply(textOf(file), '--confirm-within', '1h');
+      if (await applied.catch(() => null)) this.onLoaded(afterLoad(this.confirmed, file));
     });
     // The log may have needed the disk too.
     await this.restart();
