@@ -32,7 +32,8 @@ step('U8 up names the included file that a firewall lacks', async (cluster) => {
   await fw1.raftwall('rules', 'apply', fw1.path('new.nft'), '--yes');
 
   await fw2.type('systemctl stop keepalived', 'systemctl stop raftwalld', 'raftwall reset --yes');
-  for (const name of [LOCAL, 'var', 'etc/raftwall/boot']) rmSync(fw2.path(name), { recursive: true });
+  for (const name of [LOCAL, 'var', 'etc/raftwall/boot'])
+    rmSync(fw2.path(name), { recursive: true });
   expect.soft(await failureWithin(40_000, up(fw2))).toMatch(/^1: .*local\.nft/s);
   expect(await fw2.isActive('keepalived')).toBe(false);
 
