@@ -1,25 +1,15 @@
 // The kernel's bytes for the elements that nft lists. The thread of the replicated sets knows elements only in that form.
+import { PROTOCOL_NUMBERS, Protocol } from '@raftwall/netlink/constants';
 import { parsePrefix } from '../../config/ip.ts';
 import { inSlices } from '../../runtime/pacing.ts';
 import { fieldsOf, type SetElement } from './element.ts';
 
 const interfaceNameBytes = 16;
 /** nft lists a protocol by its name. */
-const protocols = new Map(
-  Object.entries({
-    icmp: 1,
-    igmp: 2,
-    tcp: 6,
-    udp: 17,
-    dccp: 33,
-    gre: 47,
-    esp: 50,
-    ah: 51,
-    'ipv6-icmp': 58,
-    sctp: 132,
-    udplite: 136,
-  }),
-);
+const protocols = new Map<string, number>([
+  ...Object.entries(PROTOCOL_NUMBERS),
+  ['ipv6-icmp', Protocol.icmpv6],
+]);
 
 export async function startsOfAll(elements: readonly SetElement[]): Promise<string[]> {
   const starts: string[] = [];
