@@ -134,7 +134,14 @@ export const longParts = {
     {
       name: 'rules-new-nft',
       projects: ['rules'],
-      only: ['rules/sequences', 'rules/kernel-as-it-was', 'rules/other-programs'],
+      only: [
+        'rules/sequences',
+        'rules/kernel-as-it-was',
+        'rules/run-time-elements',
+        'rules/checks',
+        'rules/drift',
+        'rules/other-programs',
+      ],
       tools: ['site-tools'],
       platform: fromDebian13('nftables'),
     },

@@ -17,7 +17,7 @@ const setupTest = readdirSync(setup)
 const afterPowerCuts = 'old-sets-used';
 /** These need systemd. test/walk/reboot.test.ts and boot-rules.test.ts apply their remedies. */
 const withSystemd = ['service-not-enabled', 'rules-not-loaded', 'boot-rules-differ'];
-/** This one needs `rules.managed`. test/rules/kernel-as-it-was.test.ts applies its remedy. */
+/** This one needs `rules.managed`. test/rules/drift.test.ts applies its remedy. */
 const withManagedRules = 'rules-drift';
 /** This one needs live sessions that fail. test/moves/bad-moves.test.ts applies its remedy. */
 const afterBadMove = 'move-failed';
