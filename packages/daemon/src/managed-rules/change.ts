@@ -25,7 +25,7 @@ export interface Change {
   /** Of the rules that are replaced, and of the file. */
   readonly oldSets: SetDeclarations;
   readonly newSets: SetDeclarations;
-  /** The names of the sets whose elements have a limit or a quota that the file changes. They begin empty. */
+  /** As `FAMILY TABLE SET`: the sets whose elements have a limit or a quota that the file changes. They begin empty. */
   readonly changedMeters: ReadonlySet<string>;
 }
 
@@ -69,27 +69,9 @@ export async function planSets(change: Change, parts: readonly OwnPart[]): Promi
   return { kept, loads, warnings };
 }
 
-/** A rule copies its limit into each element that it adds, and the kernel then uses only that copy. */
-export function changedMeters(before: Outline | null, after: Outline): Set<string> {
-  const metersOf = (body: string): Map<string, string> => {
-    const meters = new Map<string, string>();
-    for (const [, set = '', inside = ''] of body.matchAll(/@([\w./-]+)\s*\{([^{}]*)\}/g))
-      if (/\b(limit|quota|ct count)\b/.test(inside))
-        meters.set(set, `${meters.get(set) ?? ''}${inside}`);
-    return meters;
-  };
-  const [old, next] = [metersOf(before?.body ?? ''), metersOf(after.body)];
-  // The value of a variable is not known here.
-  const differs = (set: string): boolean =>
-    old.get(set) !== next.get(set) || next.get(set)!.includes('$');
-  // Newer versions of nft make a named set for each `meter`, which the file does not declare.
-  const anonymous = [...after.body.matchAll(/\bmeter\s+([\w./-]+)/g)].map(([, name]) => name!);
-  return new Set([...[...old.keys(), ...next.keys()].filter(differs), ...anonymous]);
-}
-
 /** @param set `FAMILY TABLE SET` */
 export function isReset({ changedMeters }: Change, set: string): boolean {
-  return changedMeters.has(set.slice(set.lastIndexOf(' ') + 1));
+  return changedMeters.has(set);
 }
 
 export async function transactionOf(

@@ -18,6 +18,8 @@ interface Placed {
 
 /** What a ruleset has in one table. */
 export interface TableOutline {
+  /** All its statements. */
+  readonly parts: Span[];
   /** Its chains, sets and other objects, as in `chain input`. */
   readonly objects: Set<string>;
   /** By the name of a set: the statements that give it its elements. */
@@ -100,8 +102,6 @@ interface Part extends Span {
 }
 
 interface ReadTable extends TableOutline {
-  /** All its statements so far. */
-  readonly parts: Span[];
   readonly jumps: Jumps;
 }
 

@@ -1,16 +1,10 @@
 // The check of a ruleset on one firewall. It changes nothing for packets.
 import { messageOf } from '../runtime/failure-text.ts';
-import {
-  type Change,
-  changedMeters,
-  planSets,
-  type SetPlan,
-  transactionOf,
-  withoutElements,
-} from './change.ts';
+import { type Change, planSets, type SetPlan, transactionOf, withoutElements } from './change.ts';
 import { checkFile } from './checked-file.ts';
 import type { DeclaredSets, SetDeclarations } from './elements/declared-sets.ts';
 import { isPermanent } from './elements/element.ts';
+import { changedMeters } from './elements/meters.ts';
 import { defaultTimeoutOf, hasRanges } from './elements/set-header.ts';
 import { without } from './elements/subtraction.ts';
 import type { KernelTables } from './kernel-tables.ts';

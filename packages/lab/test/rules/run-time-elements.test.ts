@@ -115,3 +115,13 @@ it('bans keep their time in a set with another timeout or without its counter', 
   expect(banned).toMatch(/10\.0\.1\.0 timeout 1h expires 5\dm\w+ comment "x"/);
   expect(banned).toMatch(/10\.0\.2\.0 timeout 2h expires 1h5\dm/);
 });
+
+it('a new limit leaves the bans in a set of the same name in another table', async () => {
+  const set = 'set s { type ipv4_addr; flags dynamic; }';
+  const limited = (rate) =>
+    `${site(set, `update @s { ip saddr limit rate over ${rate}/second } drop`)}table ip bans { ${set}; }`;
+  const firewall = await firewallWith(limited(1000));
+  await firewall.nft('add element ip bans s { 10.0.1.0 }');
+  await firewall.apply(limited(5), '--yes');
+  expect(await elementsOf(firewall, 'set ip bans s')).toEqual(['10.0.1.0']);
+});
