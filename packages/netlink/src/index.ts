@@ -64,6 +64,7 @@ export { TableCheck } from './queue/table-check.ts';
 export type { DumpFilter } from './reading/dump-request.ts';
 export { Dumper, type DumpResult } from './reading/dumper.ts';
 export { EventListener, type EventListenerDependencies } from './reading/event-listener.ts';
+export { type EntryPage, SmallTable } from './reading/small-table.ts';
 export { Ipset } from './sets/ipset.ts';
 export * from './sets/kernel-set.ts';
 export { LegacySetRules } from './sets/legacy-set-rules.ts';

@@ -90,12 +90,8 @@ export interface Kernel {
     by: LookupBy,
     found: (position: number, entry: FlowFields) => void,
   ): Promise<void>;
-  /** Reads the whole table page by page; resolves with whether it changed shape meanwhile (NLM_F_DUMP_INTR). With `unreplied`, it may leave out the other flows. */
-  dump(
-    onPage: PageReader,
-    filter?: { readonly unreplied: boolean },
-    rest?: Rest,
-  ): Promise<{ interrupted: boolean }>;
+  /** Reads the whole table page by page; resolves with whether it changed shape meanwhile (NLM_F_DUMP_INTR). */
+  dump(onPage: PageReader, rest?: Rest): Promise<{ interrupted: boolean }>;
   /** Reads the expectations of all helpers; the cell is reused. */
   dumpExpectations(found: (expectation: ExpectationFields) => void): Promise<void>;
   /** Entries now in the kernel's table. */

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Dumper } from '@raftwall/netlink';
+import { AF_INET6 } from '@raftwall/netlink/constants';
 
 export const expiryIntervalMs = 200;
 
@@ -18,7 +19,7 @@ export async function withSteadyExpiry<Value>(
   const expire = async (): Promise<void> => {
     // The filter keeps the answer short. The kernel still visits every entry.
     while (isWorking) {
-      const dumping = isPaused() ? null : dumper.dump({ unreplied: true }, () => {});
+      const dumping = isPaused() ? null : dumper.dump({ family: AF_INET6 }, () => {});
       await Promise.all([dumping, sleep(expiryIntervalMs)]);
     }
   };

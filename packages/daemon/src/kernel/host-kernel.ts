@@ -1,12 +1,12 @@
 import type { ExpectationFields } from '@raftwall/flow-table';
-import type { DumpFilter } from '@raftwall/netlink';
 import {
   CommandSocket,
-  type ConntrackCursor,
   type ConntrackEntry,
   ConntrackSysctls,
   Dumper,
+  type EntryPage,
   forwardedPackets,
+  SmallTable,
   SysctlError,
   undeliveredPackets,
 } from '@raftwall/netlink';
@@ -40,6 +40,7 @@ export class HostKernel {
   readonly #logger: Pick<Logger, 'warn'>;
   readonly #commands: CommandSocket;
   readonly #dumper: Dumper;
+  readonly #smallTable: SmallTable;
   readonly #sysctls: ConntrackSysctls;
   readonly #probes: HookProbes;
   /** One dump at a time. */
@@ -56,6 +57,7 @@ export class HostKernel {
       onMalformed: () => this.onMalformed(),
       metrics: null,
     });
+    this.#smallTable = new SmallTable(place);
     this.#probes = new HookProbes(place, this.#commands);
   }
 
@@ -106,16 +108,11 @@ export class HostKernel {
     }
   }
 
-  async dump(
-    onPage: PageReader,
-    filter: DumpFilter = {},
-    rest?: Rest,
-  ): Promise<{ interrupted: boolean }> {
+  async dump(onPage: PageReader, rest?: Rest): Promise<{ interrupted: boolean }> {
     const delivery = new DumpDelivery(onPage);
     try {
-      const take = (cursor: ConntrackCursor): void => delivery.take(cursor);
       const restIfAlone: Rest = () => (this.#dumps.waiting === 0 ? rest?.() : undefined);
-      const result = await this.#dumps.take(() => this.#dumper.dump(filter, take, restIfAlone));
+      const result = await this.#read((page) => delivery.take(page), restIfAlone);
       await delivery.done();
       return result;
     } catch (error) {
@@ -126,10 +123,19 @@ export class HostKernel {
 
   /** A dump whose entries have their ids. The cell is reused. */
   async scan(visit: (entry: ConntrackEntry) => void): Promise<void> {
-    const take = (cursor: ConntrackCursor): void => {
-      while (cursor.next()) visit(cursor.entry);
-    };
-    await this.#dumps.take(() => this.#dumper.dump({}, take));
+    await this.#read((page) => {
+      while (page.next()) visit(page.entry);
+    });
+  }
+
+  #read(onPage: (page: EntryPage) => void, rest?: Rest): Promise<{ interrupted: boolean }> {
+    return this.#dumps.take(async () => {
+      const entries = await this.#smallTable.read();
+      if (entries === null)
+        return await this.#dumper.dump({}, (page) => onPage(this.#smallTable.noting(page)), rest);
+      onPage(entries);
+      return { interrupted: false };
+    });
   }
 
   /** The caller stops it. */
@@ -169,6 +175,7 @@ export class HostKernel {
 
   async close(): Promise<void> {
     await this.#dumper.stop();
+    this.#smallTable.close();
     this.#commands.close();
     this.#probes.close();
   }

@@ -2,7 +2,8 @@ import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { Dumper } from '@raftwall/netlink';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { NetlinkKernel } from '../../src/testing/netlink-kernel.ts';
 
 const inject = { timeoutSeconds: 700, withStatus: true };
@@ -100,6 +101,29 @@ describe('NetlinkKernel', () => {
       kernel.dump(count),
     ]);
     expect(flows).toBe(2);
+  });
+
+  it('has the kernel search its buckets only once for a small table', async () => {
+    const walks = vi.spyOn(Dumper.prototype, 'dump');
+    onTestFinished(() => walks.mockRestore());
+    const count = async () => {
+      let flows = 0;
+      await kernel.dump((page) => {
+        while (page.next()) flows += 1;
+      });
+      return flows;
+    };
+    await fill(kernel, 2_000);
+    expect(await count()).toBe(2_000);
+    ip('netns', 'exec', namespace, 'conntrack', '-F');
+    await fill(kernel, 100);
+    walks.mockClear();
+    expect(await count()).toBe(100);
+    const batch = kernel.newBatch();
+    batch.create(flow(2), inject);
+    await kernel.execute(batch);
+    expect(await count()).toBe(101);
+    expect(walks).toHaveBeenCalledTimes(1);
   });
 
   it('V3 liveness: a look at the hooks does not hold the loop while another program flushes the table', {

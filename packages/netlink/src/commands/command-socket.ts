@@ -47,10 +47,7 @@ export class CommandSocket {
     const place = this.#begin(batch);
     try {
       if (place.count > 0) exchange(this.#socket.fd, place);
-      if (onReplies !== undefined && place.replyLength > 0) {
-        this.#source.of(place.reply, place.replyLength);
-        onReplies(this.#cursor);
-      }
+      if (onReplies !== undefined && place.replyLength > 0) onReplies(this.replies());
       return place.errnos.slice(0, place.count);
     } finally {
       this.#end();
@@ -70,6 +67,13 @@ export class CommandSocket {
     }
   }
 
+  /** The entries that the gets of the last batch have found, from the first one. They are valid until the next batch. */
+  replies(): ConntrackCursor {
+    this.#skipReplies();
+    this.#source.of(this.#place.reply, this.#place.replyLength);
+    return this.#cursor;
+  }
+
   /** A running batch completes first. */
   close(): void {
     this.#isClosed = true;
@@ -83,16 +87,20 @@ export class CommandSocket {
     if (batch.count > errnos.length || batch.length > request.length) {
       throw new BatchTooLargeError(batch.count, errnos.length, batch.length, request.length);
     }
+    this.#skipReplies();
     batch.acknowledgeLast();
     this.#place.fill(batch.bytes, batch.length, batch.count, batch.firstSequence);
     this.#isBusy = true;
     return this.#place;
   }
 
-  #end(): void {
+  #skipReplies(): void {
     while (this.#cursor.next()) {
-      // Unread replies must not appear in the next batch.
+      // Unread replies must not appear among the next ones.
     }
+  }
+
+  #end(): void {
     this.#isBusy = false;
     if (this.#isClosed) this.#socket.close();
   }

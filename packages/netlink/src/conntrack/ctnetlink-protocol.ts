@@ -45,7 +45,6 @@ export const Cta = {
   zone: 18,
   labels: 22,
   synproxy: 24,
-  statusMask: 26,
 } as const;
 
 export const CtaTuple = { ip: 1, proto: 2, zone: 3 } as const;

@@ -1,11 +1,16 @@
 import { setImmediate } from 'node:timers/promises';
 import type { DatagramSource } from '../socket/datagram-source.ts';
-import { nativeBytes, receiveManyInBackground, sendInBackground } from '../socket/libc.ts';
+import { libc, nativeBytes, receiveManyInBackground, sendInBackground } from '../socket/libc.ts';
 import { MSG_DONTWAIT, type NetlinkSocket } from '../socket/netlink-socket.ts';
 import { DatagramRing } from './datagram-ring.ts';
 
-/** The kernel never makes a dump's datagram longer. */
-const PAGE_BYTES = 32 * 1024;
+/**
+ * The kernel forwards no packet on its core until it has filled a datagram. It makes them as long as the reader's buffers, but never
+ * shorter than this (`NLMSG_GOODSIZE`).
+ */
+const DATAGRAM_BYTES = Math.min(libc.getpagesize(), 8 * 1024);
+/** The reader gets about 150 entries at a time. */
+const PAGE_DATAGRAMS = (32 * 1024) / DATAGRAM_BYTES;
 
 /** Called before each slice of a dump. The dump waits for the pause that it may return. */
 export type DumpRest = () => Promise<void> | undefined;
@@ -27,7 +32,7 @@ export class DumpReader {
     this.#socket = socket;
     this.#sliceMs = sliceMs;
     this.#onPage = onPage;
-    this.#ring = DatagramRing.allocate(ringSlots, PAGE_BYTES);
+    this.#ring = DatagramRing.allocate(ringSlots * PAGE_DATAGRAMS, DATAGRAM_BYTES);
     this.#ring.prepareWriter();
   }
 
@@ -35,7 +40,7 @@ export class DumpReader {
     return this.#ring;
   }
 
-  /** How many pages were too long for the ring, and are lost. */
+  /** How many datagrams were too long for the ring, and are lost. */
   get lostPages(): number {
     return this.#ring.overruns();
   }
@@ -56,7 +61,7 @@ export class DumpReader {
     this.#socket.close();
   }
 
-  /** The kernel queues the next page whenever one is received, so the socket is empty only at the end of the dump. */
+  /** The kernel queues the next datagram whenever one is received, so the socket is empty only at the end of the dump. */
   async #walk(request: Uint8Array, rest: DumpRest | undefined): Promise<void> {
     if (this.#ring.stopped) return;
     await sendInBackground(this.#socket.fd, request, request.length);
@@ -77,13 +82,13 @@ export class DumpReader {
 
   async #deliver(rest: DumpRest | undefined): Promise<void> {
     const ring = this.#ring;
-    while (!ring.stopped && ring.open(1) > 0) {
+    while (!ring.stopped && ring.open(PAGE_DATAGRAMS) > 0) {
       await (rest?.() ?? setImmediate());
       const sliceEndMs = performance.now() + this.#sliceMs;
       do {
         this.#onPage();
         ring.release();
-      } while (performance.now() < sliceEndMs && ring.open(1) > 0);
+      } while (performance.now() < sliceEndMs && ring.open(PAGE_DATAGRAMS) > 0);
     }
   }
 }

@@ -4,18 +4,15 @@ import {
   SUBSYSTEM_CTNETLINK,
   SUBSYSTEM_EXPECTATIONS,
 } from '../conntrack/ctnetlink-protocol.ts';
-import { ConntrackStatus } from '../constants.ts';
 import type { MessageWriter } from '../socket/message-writer.ts';
 import { NLM_F_DUMP, NLM_F_REQUEST } from '../socket/netlink-protocol.ts';
 
-/** Selects the entries of a dump. */
+/** Selects the entries of a dump. The kernel forwards no packet on its core while it skips the others. */
 export interface DumpFilter {
   /** 2 (AF_INET) or 10 (AF_INET6); default both. */
   readonly family?: number;
   /** 1 to 65535; default all zones. Zone 0 cannot be asked for alone: to the kernel it means all. */
   readonly zone?: number;
-  /** Only flows without a reply. Kernels before 5.15 ignore it. */
-  readonly unreplied?: boolean;
 }
 
 /** Writes a dump request; the answers carry `sequence`. */
@@ -26,10 +23,6 @@ export function writeDumpRequest(
 ): void {
   begin(writer, SUBSYSTEM_CTNETLINK, sequence, filter.family ?? 0);
   if (filter.zone !== undefined) writer.attributeU16(Cta.zone, filter.zone);
-  if (filter.unreplied) {
-    writer.attributeU32(Cta.status, 0);
-    writer.attributeU32(Cta.statusMask, ConntrackStatus.seenReply);
-  }
   writer.end();
 }
 

@@ -99,6 +99,7 @@ export const libc = {
     path: string,
     mask: number,
   ) => number,
+  getpagesize: library.func('int getpagesize()') as () => number,
   setns: library.func('int setns(int fd, int type)') as (fd: number, type: number) => number,
 };
 

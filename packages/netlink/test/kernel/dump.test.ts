@@ -72,6 +72,24 @@ describe('Dumper', () => {
     expect(pagesAroundRests.map(([before, after]) => after - before)).toEqual([0, 0, 0]);
   });
 
+  it('has the kernel fill small datagrams, since its core forwards nothing meanwhile', async () => {
+    let queuedBytes = null;
+    await dumper.dump(
+      {},
+      () => undefined,
+      async () => {
+        if (queuedBytes !== null) return;
+        await sleep(100);
+        const sockets = namespace.run('cat /proc/net/netlink').split('\n');
+        const dumping = sockets.map((it) => it.split(/ +/)).find((it) => it[6] === '1');
+        queuedBytes = Number(dumping[4]);
+      },
+    );
+    // The kernel counts the whole allocation.
+    expect(queuedBytes).toBeGreaterThan(0);
+    expect(queuedBytes).toBeLessThan(20_000);
+  });
+
   it('skips the family that was not asked for', async () => {
     expect(await dumper.dump({ family: 10 }, () => undefined)).toMatchObject({ entries: 0 });
   });

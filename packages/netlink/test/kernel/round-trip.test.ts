@@ -192,21 +192,6 @@ describe('a flow made by a message', () => {
 });
 
 describe('zones', () => {
-  it('dumps only the unreplied flows of a zone on request', async () => {
-    const entry = Object.assign(flow(Protocol.udp, [C4, S4, ports], [S4, C4, reversed]), {
-      zone: 9,
-    });
-    for (const [status, found] of [
-      [0, 1],
-      [ConntrackStatus.seenReply, 0],
-    ]) {
-      entry.status = status;
-      expect(await kernel.one((batch) => batch.create(entry))).toBe(0);
-      expect(await kernel.dump({ zone: 9, unreplied: true })).toHaveLength(found);
-      expect(await kernel.one((batch) => batch.delete(entry))).toBe(0);
-    }
-  });
-
   it('keeps a zone, and does not find the flow in another one', async () => {
     const entry = flow(Protocol.udp, [C4, S4, ports], [S4, C4, reversed]);
     entry.zone = 7;

@@ -101,7 +101,7 @@ export class DataThreadClient {
         for (const flow of flows) this.#keys.add(flow, reason);
         return this.write(this.#keys);
       },
-      dump: (onPage, filter, rest) => table.dump(onPage, filter, rest),
+      dump: (onPage, rest) => table.dump(onPage, rest),
       dumpExpectations: (found) => table.dumpExpectations(found),
       count: () => table.count(),
       countMax: () => table.countMax(),

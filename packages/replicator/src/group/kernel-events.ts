@@ -39,6 +39,7 @@ export class KernelEvents {
     if (entry.status & ConntrackStatus.natClash) return;
     const { capture, reconciler, domain, notePacket } = this.#context;
     reconciler.noteEvent(entry);
+    if (kind === KernelEventKind.new) reconciler.noteNew(entry);
     this.#noteRevoked(kind, entry, portId);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
     if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);

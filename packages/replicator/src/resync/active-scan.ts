@@ -11,11 +11,11 @@ import { sameKey } from '../flows/flow-place.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import { isEstablishedTcp, isTimed } from '../kernel/entry-timeouts.ts';
-import type { KernelEntryCursor } from '../ports.ts';
 import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import type { DeadlineMemory } from './deadline-memory.ts';
 import { FlowKeyList } from './flow-key-list.ts';
 import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
+import type { UnansweredFlows } from './unanswered-flows.ts';
 
 /**
  * The extended timeouts that are still to be reset in a former standby's kernel: `all`, or the `rest` after a complete resync, since a flow
@@ -29,6 +29,7 @@ interface ActiveScanContext extends ScanContext {
   readonly deadlines: DeadlineMemory;
   readonly closedDeadlines: DeadlineMemory;
   readonly extensions: Extensions;
+  readonly unanswered: UnansweredFlows;
 }
 
 const foundMax = 4_096;
@@ -42,6 +43,9 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   /** The first replied flows that it has logged. Most were only new, and their events have come since. */
   readonly #found: FlowKeyProbe[] = [];
 
+  /** The scan adds those again that still have no reply and no row. */
+  protected override readonly watched = this.context.unanswered.takeAll();
+
   override get hasSurprises(): boolean {
     return (
       this.#found.length === foundMax || this.#found.some((it) => !this.context.touched.has(it))
@@ -49,11 +53,9 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   }
 
   override async run(observer: DumpObserver | null): Promise<void> {
-    const { kernel, capture, applier, slice, isOver } = this.context;
+    const { kernel, capture, applier, isOver } = this.context;
     this.digest = null;
     await super.run(observer);
-    if (this.context.isPartial)
-      await kernel.dump((page) => this.#onUnreplied(page), { unreplied: true }, slice.rest);
     while (this.#gone.count > 0 && !isOver()) await this.#reportGone(this.#gone.takePage());
     // Their next packets create new entries, with a NAT address that works here.
     while (this.#stranded.count > 0 && applier.writesKernel && !isOver()) {
@@ -86,7 +88,8 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   }
 
   protected onExtra(entry: FlowFields, isOutdated: boolean): boolean {
-    const { capture, hasLostTraffic, hasGap } = this.context;
+    const { capture, unanswered, hasLostTraffic, hasGap } = this.context;
+    unanswered.note(entry);
     if (isOutdated || capture.window.pendingKind(this.key)) return false;
     // It is the copy of a connection that the next MASTER logs itself, or this node hands it over as a standby.
     if (hasLostTraffic() && !hasGap()) return false;
@@ -131,18 +134,6 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     const { capture } = this.context;
     capture.flushEvents();
     if (!capture.window.outbox.hasRoom) return capture.window.outbox.roomForMore();
-  }
-
-  /** A stream that nobody answers has no row to look up. */
-  #onUnreplied(page: KernelEntryCursor): void | Promise<void> {
-    const { table, domain, touched, isOver } = this.context;
-    while (!isOver() && page.next()) {
-      if (isReplied(page.entry) || !domain.contains(page.entry)) continue;
-      this.extras += 1;
-      if (table.findProbe(this.key.set(page.entry)) < 0)
-        this.onExtra(page.entry, touched.has(this.key));
-    }
-    return this.afterPage();
   }
 
   get #isOverdue(): boolean {

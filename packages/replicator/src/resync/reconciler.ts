@@ -18,6 +18,7 @@ import { type ResyncCounts, reportResync } from './resync-report.ts';
 import type { DumpObserver, Scan, Truth } from './scan.ts';
 import { Spreading } from './spreading.ts';
 import { StandbyScan } from './standby-scan.ts';
+import { UnansweredFlows } from './unanswered-flows.ts';
 
 export interface ReconcileResult extends ResyncCounts {
   readonly truth: Truth;
@@ -67,6 +68,7 @@ export class Reconciler {
   readonly #probe = new FlowKeyProbe();
   readonly #deadlines: DeadlineMemory;
   readonly #closedDeadlines: DeadlineMemory;
+  readonly #unanswered = new UnansweredFlows();
   readonly #touched = new KeyMemory(touchedMax);
   /** Rounds that wait for the one that runs, at most one of each purpose. */
   readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
@@ -93,6 +95,7 @@ export class Reconciler {
     const { applier, forwarders, isForwarding, hasGap } = this.#context;
     if (this.pace.isDue || this.last?.isUnfinished || this.losses !== this.resyncedLosses)
       return true;
+    if (applier.mode === 'active' && !this.#unanswered.isComplete) return true;
     if (applier.mode === 'active')
       return this.#extensions !== 'none' || forwarders.isShared || hasGap();
     return applier.isBehind || applier.ends.hasLeftovers || isForwarding();
@@ -115,6 +118,11 @@ export class Reconciler {
     this.resyncedLosses = 1;
     this.wasMaster = false;
     this.#context.publish();
+  }
+
+  /** The kernel has made an entry. */
+  noteNew(entry: FlowFields): void {
+    if (this.#context.applier.mode === 'active') this.#unanswered.note(entry);
   }
 
   /** An event came for this flow while a dump runs: what the dump says of it may be older. */
@@ -247,6 +255,7 @@ export class Reconciler {
         deadlines: this.#deadlines,
         closedDeadlines: this.#closedDeadlines,
         extensions: this.#extensions,
+        unanswered: this.#unanswered,
       });
     }
     const role: Role = {

@@ -68,6 +68,8 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   protected flagsBefore = 0;
   /** Of the entries that have a row. null once a difference is known, which saves hashing the rest. */
   protected digest: FlowDigest | null = new FlowDigest();
+  /** The keys of flows without a row that a partial scan checks too. */
+  protected readonly watched: FlowKeyList | null = null;
   readonly #startIndex: number;
 
   constructor(context: Context) {
@@ -83,7 +85,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     let isDumpWhole = false;
     try {
       const onPage: PageReader = (page) => (isOver() ? undefined : this.#onPage(page, observer));
-      await kernel.dump(onPage, { unreplied: false }, slice.rest);
+      await kernel.dump(onPage, slice.rest);
       // The dump has made the kernel destroy its expired entries.
       await readEvents(kernel, this.context.clock);
       await this.afterDump();
@@ -121,7 +123,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   protected afterDump(): void | Promise<void> {}
 
   async #lookUpNear(): Promise<void> {
-    const { kernel, table, domain, slice, clock, options, isOver } = this.context;
+    const { table, domain, slice, options } = this.context;
     const [due, startMs] = [new FlowKeyList(options.reconciler.deletesMax), table.nowMs()];
     this.digest = null;
     await slice.walk(table, (slot) => {
@@ -130,8 +132,14 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
       table.read(slot, this.row, startMs);
       if (domain.contains(this.row)) due.add(this.row);
     });
-    while (due.count > 0 && !isOver()) {
-      const [flows, nowMs] = [due.takePage(), table.nowMs()];
+    await this.#lookUp(due, () => true);
+    if (this.watched !== null) await this.#lookUp(this.watched, (flow) => table.find(flow) < 0);
+  }
+
+  async #lookUp(keys: FlowKeyList, isWanted: (flow: FlowFields) => boolean): Promise<void> {
+    const { kernel, table, domain, slice, clock, isOver } = this.context;
+    while (keys.count > 0 && !isOver()) {
+      const [flows, nowMs] = [keys.takePage().filter(isWanted), table.nowMs()];
       const isWhole = await kernel
         .lookup(
           flows,

@@ -120,9 +120,8 @@ export class FakeKernel implements Kernel {
 
   async dump(
     onPage: (page: KernelEntryCursor) => void | Promise<void>,
-    filter?: { unreplied: boolean },
   ): Promise<{ interrupted: boolean }> {
-    if (!filter?.unreplied) this.dumps += 1;
+    this.dumps += 1;
     const taken = [...this.entries.values()].map(copyOf);
     const hook = this.duringDump;
     this.duringDump = null;

@@ -39,6 +39,29 @@ it('finds a stream that nobody answers', async () => {
   expect(dumps()).toEqual(before);
 });
 
+it('finds such a stream whose first event was lost', async () => {
+  const { clock, fw1, fw2, dumps } = await largeSite();
+  const syslog = flowOf({ protocol: 17, dport: 514, status: Status.confirmed, timeoutSeconds: 30 });
+  fw1.kernel.unobserved(syslog);
+  await fw1.replicator.reconcileNow();
+  const [before] = dumps();
+  await clock.advance(15_000);
+  expect(fw2.kernel.has(syslog)).toBe(true);
+  expect(dumps()[0]).toBe(before);
+});
+
+it('finds such a stream in a flood', async () => {
+  const { clock, fw1, fw2 } = await largeSite();
+  const unanswered = { protocol: 17, status: Status.confirmed, timeoutSeconds: 30 };
+  const { reconciler } = fw1.replicator.parts.firewall!.groups[0]!.parts;
+  const flood = flowOf({ ...unanswered, dport: 9 });
+  for (let count = 0; count < 70_000; count += 1) reconciler.noteNew(flood);
+  const syslog = flowOf({ ...unanswered, dport: 514 });
+  fw1.kernel.born(syslog);
+  await clock.advance(25_000);
+  expect(fw2.kernel.has(syslog)).toBe(true);
+});
+
 it('dumps often again once a flow has come without events', { tags: ['long'] }, async () => {
   const { clock, fw1, fw2 } = await largeSite();
   fw1.kernel.unobserved(flowOf({ sport: 98 }));

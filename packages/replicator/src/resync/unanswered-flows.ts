@@ -1,0 +1,30 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { handshakeProtocols } from '../flows/admission.ts';
+import { isReplied } from '../flows/tcp-tracking.ts';
+import { FlowKeyList } from './flow-key-list.ts';
+
+/** Their keys take 20 to 50 bytes each. */
+const flowsMax = 65_536;
+
+/**
+ * The flows that may be one-way streams. Such a flow has no row, and its later packets cause no event. So a partial resync
+ * looks it up by its key.
+ */
+export class UnansweredFlows {
+  #keys = new FlowKeyList(flowsMax);
+
+  /** false after more flows than it can keep. Only a dump finds the others. */
+  get isComplete(): boolean {
+    return !this.#keys.wasCut;
+  }
+
+  note(entry: FlowFields): void {
+    if (!isReplied(entry) && !handshakeProtocols.has(entry.protocol)) this.#keys.add(entry);
+  }
+
+  takeAll(): FlowKeyList {
+    const keys = this.#keys;
+    this.#keys = new FlowKeyList(flowsMax);
+    return keys;
+  }
+}
