@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { plan } from '../../src/index.ts';
@@ -140,6 +143,27 @@ step('R22: on full cores a good change is confirmed, without an error', async ({
   } finally {
     for (const it of burners) it.kill();
   }
+});
+
+step('R22: a firewall that is slow to store the rules causes only a warning', async (cluster) => {
+  const [fw1, fw2] = cluster.firewalls;
+  const draft = join(fw2.dataDirectory, 'rules/confirmed.nft.draft');
+  const slowSync = ['-e', 'trace=fsync', '-e', 'inject=fsync:delay_enter=18000000:when=1'];
+  const tracer = fw2.namespace.spawn('strace', [
+    ...['-f', '-p', `${fw2.raftwall.pid}`, '-P', draft],
+    ...slowSync,
+  ]);
+  try {
+    await once(tracer.stderr, 'data');
+    const result = JSON.parse(await apply(fw1, ruleset('late'), '--yes', '--json'));
+    expect(result.committed).toBe(true);
+    expect(result.warnings).toContain('fw2 has not reported yet that it has stored the rules');
+    await expect.poll(() => existsSync(draft), { timeout: 30_000 }).toBe(false);
+  } finally {
+    tracer.kill();
+  }
+  expect(await marksOf(cluster.firewalls)).toEqual(['late', 'late']);
+  await expectHealthy(cluster.firewalls);
 });
 
 step('a good change during a planned move waits for it, and is confirmed', async (cluster) => {
