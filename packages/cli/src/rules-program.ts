@@ -53,6 +53,9 @@ function withChangeOptions(command: Command): Command {
   return command
     .option('--confirm-within <duration>', 'the time for the confirmation, up to 1h (default: 60s)')
     .option('--yes', 'confirm at once, if the sessions and the cluster still work')
-    .option('--force', 'keep the rules even if most sessions stop, or they block the cluster')
+    .option(
+      '--force',
+      'keep the rules even if they open the firewall, stop most sessions or block the cluster',
+    )
     .option('--message <text>', 'the reason for the change, for the history');
 }

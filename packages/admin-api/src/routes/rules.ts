@@ -26,7 +26,7 @@ const optionFields = {
   force: Type.Optional(
     Type.Boolean({
       description:
-        'Keep the rules even if most sessions stop, or they block the cluster. Otherwise they are undone, and the answer is the problem `rules-returned`.',
+        'Keep the rules even if most sessions stop, or they block the cluster. Otherwise they are undone, and the answer is the problem `rules-returned`. It also allows a file that removes the forward chain, the input chain, their drop policy or all NAT chains.',
     }),
   ),
   message: Type.Optional(

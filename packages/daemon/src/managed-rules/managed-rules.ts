@@ -189,11 +189,13 @@ export class ManagedRules {
     try {
       if (this.#refusal !== null) throw new Error(this.#refusal);
       await this.follow();
-      const { warnings, isSame, drift, forgotten } = await this.#keeper.check(change, isDryRun);
+      const plan = await this.#keeper.check(change, isDryRun);
+      const { isSame, drift, forgotten } = plan;
       if (forgotten.length > 0)
         throw new Error(
           `it boots with tables that the file lacks: ${forgotten.join(', ')}. Add them to the file. To remove them, begin the file with: flush ruleset`,
         );
+      const warnings = [...plan.warnings, ...safeguardWarnings(plan, change, isDryRun)];
       return { errors: [], warnings, isFirewall: true, isSame, drift };
     } catch (error) {
       return { ...failure(error), isFirewall: true, isSame: false, drift: [] };
@@ -243,6 +245,18 @@ export class ManagedRules {
     logger[severity === 'info' ? 'info' : 'warn'](message);
     this.#record({ kind: 'settings', topic: `rules ${severity}`, severity, message });
   }
+}
+
+/** A rollback returns to rules that were confirmed, so it is never refused. @throws {Error} If the loss may be a mistake. */
+function safeguardWarnings(
+  { lostSafeguards }: NftPlan,
+  { action, isForced }: RulesChange,
+  isDryRun: boolean,
+): string[] {
+  if (lostSafeguards.length === 0) return [];
+  const loss = `the present rules have ${lostSafeguards.join(' and ')}, and the new ones do not`;
+  if (isDryRun || isForced || action !== 'apply') return [loss];
+  throw new Error(`${loss}. The file must be the complete ruleset. If it is, add --force`);
 }
 
 function failure(error: unknown): StepResult {

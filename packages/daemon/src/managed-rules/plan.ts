@@ -12,6 +12,7 @@ import { elementsOf, type ListedTable, presentTables, setsIn } from './listing.t
 import type { Outline } from './outline.ts';
 import { joinOwned, type OwnPart, replacedPartOf } from './ownership.ts';
 import type { Ruleset } from './ruleset.ts';
+import { lostSafeguards } from './safeguards.ts';
 import type { Script } from './script.ts';
 import type { SiteRules } from './site-rules.ts';
 import { checkTransaction } from './transaction.ts';
@@ -31,6 +32,8 @@ export interface NftPlan {
   readonly drift: readonly string[];
   /** Tables of the former nftables.conf that it removes, although it neither names nor flushes them. */
   readonly forgotten: readonly string[];
+  /** Of the file that the firewall boots with. */
+  readonly lostSafeguards: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -75,7 +78,7 @@ export async function planOf(
       await transactionOf(change, parts, { ...sets, kept: new Set() }),
       signal,
     );
-  warnings.push(...sets.warnings, ...stayingTables(parts));
+  warnings.push(...sets.warnings, ...removedTables(parts, outline), ...stayingTables(parts));
 
   const drift = await context.driftOf(listed);
   const replacesOnlyConfirmed = listed.every((it) => site.outline?.tables.has(it.name));
@@ -98,6 +101,7 @@ export async function planOf(
     isSame,
     drift: [...(drift ?? []), ...lacking],
     forgotten: site.forgottenBy(outline).filter((it) => listed.some(({ name }) => name === it)),
+    lostSafeguards: lostSafeguards(site.outline?.body ?? '', outline.body),
     warnings,
   };
 }
@@ -150,6 +154,16 @@ function refuseWithoutWayBack(error: unknown): never {
   throw new Error(
     `the present rules could not be loaded again after a mistake: ${firstLineOf(error)}. Delete that rule with nft`,
   );
+}
+
+function removedTables(parts: readonly OwnPart[], { tables, deleted }: Outline): string[] {
+  const removed = parts
+    .map(({ name }) => name)
+    .filter((it) => !tables.has(it) && !deleted.includes(it));
+  if (removed.length === 0) return [];
+  return [
+    `the file lacks these tables of the present rules, so it removes them: ${removed.join(', ')}`,
+  ];
 }
 
 function stayingTables(parts: readonly OwnPart[]): string[] {

@@ -194,7 +194,9 @@ export class RulesKeeper<Plan> {
     const state = this.#state;
     if (this.#isStopped) throw new Error('raftwalld is stopping');
     if (state.name === 'unconfirmed')
-      throw new Error(`the rules of ${state.change.by} are not confirmed yet`);
+      throw new Error(
+        `the rules of ${state.change.by} are not confirmed yet. First run raftwall rules confirm, or raftwall rules cancel`,
+      );
     // After an undo that fails, a new change may be the repair.
     if (state.name === 'saving') throw new Error(`the last change is not finished: ${this.error}`);
     if (this.#isReserved) throw new Error(`${this.#checked!.change.by} is changing the rules`);

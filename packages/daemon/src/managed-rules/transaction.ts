@@ -87,6 +87,6 @@ async function withCatchAllsInBody(transaction: Transaction): Promise<Transactio
 
 function adviceFor(message: string): string {
   return message.startsWith('Could not resolve hostname')
-    ? 'a host name cannot be resolved at a boot. Write its address'
+    ? 'this is not a valid address, and a host name cannot be resolved at a boot'
     : message;
 }

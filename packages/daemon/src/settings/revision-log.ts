@@ -91,7 +91,7 @@ export class RevisionLog {
     await this.#dependencies.node.barrier().catch(() => {
       throw new RefusalError(
         'no-quorum',
-        'cluster settings cannot be checked or changed without a quorum',
+        'cluster settings and rules cannot be checked or changed without a quorum',
       );
     });
     return this.history().at(-1);

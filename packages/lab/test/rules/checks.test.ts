@@ -21,7 +21,7 @@ it('R13: nothing is loaded if a set cannot be listed, or if the file has a host 
   await firewall.nft('add element inet fw banned { 10.0.1.0 }');
   const before = await listing(firewall);
   await expect(firewall.apply(site(set('mail.example.test')), '--yes')).rejects.toThrow(
-    /site.nft:3: a host name cannot be resolved at a boot/,
+    /site.nft:3: .*a host name cannot be resolved at a boot/,
   );
   interpose(firewall, 'case "$*" in *"list set"*) exit 1 ;; esac');
   await expect(firewall.apply(site(set('10.9.0.2')), '--yes')).rejects.toThrow('cannot be listed');
@@ -79,4 +79,25 @@ it('R19: a set of 120,000 ranges goes through changes and an undo', async () => 
   expect(await elementsOf(firewall, 'set inet fw big')).toHaveLength(119_001);
   await firewall.raftwall('rules', 'cancel');
   expect(await elementsOf(firewall, 'set inet fw big')).toHaveLength(120_001);
+});
+
+it('a file that would open the firewall or end its NAT needs --force', async () => {
+  const nat =
+    'table ip nat { chain out { type nat hook postrouting priority 100; udp dport 9 masquerade; }; }';
+  const filter = site('', 'policy drop;');
+  const firewall = await firewallWith(`${filter}${nat}`);
+  const before = await listing(firewall);
+  const snippet =
+    'table inet emergency { chain c { type filter hook forward priority -10; ip saddr 10.6.6.6 drop; }; }';
+  await expect(firewall.apply(snippet, '--yes')).rejects.toThrow(
+    /have a forward chain with policy drop and a NAT chain, and the new ones do not.*--force/,
+  );
+  await expect(firewall.apply(`flush ruleset\n${nat}`, '--yes')).rejects.toThrow('a forward chain');
+  await expect(firewall.apply(filter, ...unconfirmed)).rejects.toThrow('a NAT chain');
+  expect(await firewall.diff(filter)).toMatch(/so it removes them: ip nat.*a NAT chain/s);
+  expect(await listing(firewall)).toEqual(before);
+  await firewall.apply(filter, '--yes', '--force');
+  expect(await firewall.nft('list tables')).not.toContain('ip nat');
+  await firewall.raftwall('rules', 'rollback', '--yes');
+  expect(await listing(firewall)).toEqual(before);
 });

@@ -33,3 +33,13 @@ it('R16: a rule by hand is a warning, also after a restart, and the same file re
   expect((await firewall.path.probe()).join()).not.toContain('1001');
   await expect.poll(() => firewall.problems(), { ...patience, interval: 500 }).toEqual([]);
 });
+
+it('a rollback after the repair of a rule by hand returns to the last other rules', async () => {
+  const firewall = await firewallWith(site('', 'udp dport 1002 drop'));
+  const text = site('', 'udp dport 1001 drop');
+  await firewall.apply(text, '--yes');
+  await firewall.nft('insert rule inet fw forward udp dport 1001 accept');
+  await firewall.apply(text, '--yes');
+  await firewall.raftwall('rules', 'rollback', '--yes');
+  expect(await firewall.nft('list table inet fw')).toContain('udp dport 1002 drop');
+});

@@ -76,7 +76,7 @@ it('every kind of object goes through a change and its undo, and is no drift', a
         .join(' '),
     );
   expect(sortedWords(await listing(firewall))).toEqual(sortedWords(before));
-  await firewall.apply('flush ruleset', ...unconfirmed);
+  await firewall.apply('flush ruleset', '--force', ...unconfirmed);
   expect(await firewall.nft('list tables')).not.toContain('inet fw');
   await firewall.raftwall('rules', 'cancel');
   expect(sortedWords(await listing(firewall)).filter((it) => !it.includes('rate'))).toEqual(

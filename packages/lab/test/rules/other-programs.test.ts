@@ -103,11 +103,11 @@ it.for(['confirm', 'cancel'])(
     const before = await rulesOf(firewall);
     await firewall.raftwall('rules', decision);
     const hasOwn = async () => (await firewall.nft('list table ip nat')).includes('chain mine');
-    await firewall.apply(site(3), '--confirm-within', '1h');
+    await firewall.apply(site(3), '--force', '--confirm-within', '1h');
     expect(await hasOwn()).toBe(false);
     await firewall.raftwall('rules', 'cancel');
     expect(await hasOwn()).toBe(decision === 'confirm');
-    await firewall.apply(site(3), '--yes');
+    await firewall.apply(site(3), '--force', '--yes');
     expect(await hasOwn()).toBe(false);
     expect(await rulesOf(firewall)).toEqual(before);
   },

@@ -17,6 +17,7 @@ table inet fw {
   chain input { type filter hook input priority 0; policy drop; meta mark 7 accept comment "none"; }
   chain forward { type filter hook forward priority 0; policy drop; }
   chain output { type filter hook output priority 0; policy drop; }
+  chain postrouting { type nat hook postrouting priority srcnat; }
 }`;
 
 const preferredPriority = 110;

@@ -33,6 +33,9 @@ table inet site {
     ip saddr ${plan.hostA} accept comment "confirmed"
     ${rule}
   }
+  chain postrouting {
+    type nat hook postrouting priority srcnat
+  }
 }
 `;
 

@@ -6,7 +6,8 @@ import { pairFailover } from './shared-remedies.ts';
 const becomeReady =
   'If the node is starting or catching up, wait with `raftwall status --wait-ready 60` there. Otherwise the message names the fault. Load the rules if they are missing. Turn forwarding on if it is off. Raise nf_conntrack_max if the kernel is full. Repair a failed disk, interface or route.';
 const loadRules = {
-  remedy: "Load the firewall's rules there, with `nft -f` or `iptables-restore`.",
+  remedy:
+    "Load the firewall's rules there, with `nft -f` or `iptables-restore`. With `rules.managed`, run `raftwall rules apply`.",
 };
 /** Every standby passes through these after a failover. */
 const passing = {
