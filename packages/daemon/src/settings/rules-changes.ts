@@ -276,7 +276,7 @@ function withErrors(
 function nothingPending(): RefusalError {
   return new RefusalError(
     'no-pending-rules',
-    'no firewall runs unconfirmed rules. raftwall events shows whether the last change was confirmed or undone',
+    'no firewall runs unconfirmed rules. The change is confirmed already, or it was undone. raftwall events shows which',
   );
 }
 
