@@ -6,6 +6,7 @@ import { connect, crash } from './connect.ts';
 import { cpu } from './cpu.ts';
 import { delay } from './delay.ts';
 import { down } from './down.ts';
+import { forwarding, forwardingBesideCommands } from './forwarding.ts';
 import { idle } from './idle.ts';
 import { large } from './large.ts';
 import { lone } from './lone.ts';
@@ -47,6 +48,8 @@ export const benchmarks: readonly Benchmark[] = [
 
 /** They only print their figures. */
 export const unpublished: readonly Benchmark[] = [
+  forwarding,
+  forwardingBesideCommands,
   cpu,
   crash,
   takeover,

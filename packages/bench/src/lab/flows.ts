@@ -26,10 +26,20 @@ export async function drain(lab: Lab): Promise<number> {
   }
 }
 
-/** Creates flows that stay open. @returns the flows, when every standby has them */
-export async function fill(lab: Lab, flows: number): Promise<FlowSet> {
-  await lab.traffic.create({ flowsPerSecond: fillFlowsPerSecond, flows, isClosing: false });
-  const expected = await repliedFlows(namespaceOf(lab.active));
+/** Creates flows that stay open, until there are so many. @returns the flows, when every standby has them */
+export async function fill(
+  lab: Lab,
+  flows: number,
+  flowsPerSecond = fillFlowsPerSecond,
+): Promise<FlowSet> {
+  const read = (): Promise<FlowSet> => repliedFlows(namespaceOf(lab.active));
+  const lacking = flows - (await read()).size;
+  await lab.traffic.create({
+    flowsPerSecond,
+    flows: lacking,
+    isClosing: false,
+  });
+  const expected = await read();
   if (expected.size !== flows)
     throw new Error(`The active kernel has ${expected.size} of ${flows} flows.`);
   await waitFor(

@@ -13,14 +13,19 @@ interface Result {
   readonly failure: string | null;
 }
 
+/** Runs the work of one command or request. */
+type Around = (title: string, work: () => Promise<void>) => Promise<void>;
+
 /** Runs commands and requests on one firewall, and notes how long each takes. */
 export class Operator {
   /** By the command's words, with FILE for a path, or by the route. */
   readonly results = new Map<string, Result>();
   readonly #firewall: Firewall;
+  readonly #around: Around;
 
-  constructor(firewall: Firewall) {
+  constructor(firewall: Firewall, around: Around = (_, work) => work()) {
     this.#firewall = firewall;
+    this.#around = around;
   }
 
   get totalMs(): number {
@@ -42,12 +47,14 @@ export class Operator {
     for (const path of paths) await this.#time(`GET ${path}`, () => this.#request(path));
   }
 
-  async #time(title: string, work: () => Promise<string | null>): Promise<void> {
-    let failure: string | null = null;
-    const seconds = await secondsOf(async () => {
-      failure = await work();
+  #time(title: string, work: () => Promise<string | null>): Promise<void> {
+    return this.#around(title, async () => {
+      let failure: string | null = null;
+      const seconds = await secondsOf(async () => {
+        failure = await work();
+      });
+      this.results.set(title, { ms: 1_000 * seconds, failure });
     });
-    this.results.set(title, { ms: 1_000 * seconds, failure });
   }
 
   async #command(args: readonly string[]): Promise<string | null> {

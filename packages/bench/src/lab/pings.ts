@@ -1,0 +1,65 @@
+import { execFileSync } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { plan, waitFor } from '@raftwall/lab';
+import type { Lab } from './lab.ts';
+
+export const pingIntervalMs = 2;
+/** The lab's firewalls forward only TCP without these. */
+export const pingRules = ['-A FORWARD -i eth1 -p icmp -j ACCEPT'];
+
+const [senderCore, firewallCore] = [0, 1];
+/** A ping that has had no reply by then is lost. */
+const replyMsMax = 300;
+
+export interface PingResult {
+  readonly longestMs: number;
+  readonly lost: number;
+}
+
+/** Pings through the firewalls, whose daemons share one core with the receive queues of the inner ports. */
+export class Pings {
+  #replies: { readonly sequence: number; readonly ms: number }[] = [];
+
+  /** They end with the lab. */
+  static async start(lab: Lab): Promise<Pings> {
+    const { firewalls, topology } = lab.cluster;
+    for (const pid of lab.pids)
+      execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', `${firewallCore}`, `${pid}`]);
+    for (const { namespace } of firewalls) {
+      const input = `${(1 << firewallCore).toString(16)}\n`;
+      await namespace.exec('tee', ['/sys/class/net/eth1/queues/rx-0/rps_cpus'], { input });
+    }
+    const pings = new Pings();
+    const ping = ['ping', '-n', '-i', `${pingIntervalMs / 1_000}`, '-w', '7200', plan.hostB];
+    const { stdout } = topology.hostA.spawn('taskset', ['--cpu-list', `${senderCore}`, ...ping], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    createInterface({ input: stdout! }).on('line', (line) => pings.#take(line));
+    await waitFor('a ping has passed', () => pings.#replies.length > 0 || null);
+    return pings;
+  }
+
+  /** @throws {Error} If no ping has passed. */
+  async during(work: () => Promise<unknown>): Promise<PingResult> {
+    this.#replies = this.#replies.slice(-1);
+    await work();
+    await sleep(replyMsMax);
+    const [before, ...replies] = this.#replies;
+    if (replies.length === 0) throw new Error('No ping has passed the firewall.');
+    let [longestMs, lost, last] = [0, 0, before!.sequence];
+    for (const { sequence, ms } of replies) {
+      longestMs = Math.max(longestMs, ms);
+      // The numbers have 16 bits. A reply that was overtaken makes up for its gap.
+      const step = ((sequence - last) << 16) >> 16;
+      lost += step > 0 ? step - 1 : -1;
+      if (step > 0) last = sequence;
+    }
+    return { longestMs, lost };
+  }
+
+  #take(line: string): void {
+    const [, sequence, ms] = /icmp_seq=(\d+) .*time=([\d.]+) ms$/.exec(line) ?? [];
+    if (sequence !== undefined) this.#replies.push({ sequence: Number(sequence), ms: Number(ms) });
+  }
+}
