@@ -4,11 +4,11 @@ import { CommandSocket } from '../commands/command-socket.ts';
 import { ConntrackCursor } from '../conntrack/conntrack-cursor.ts';
 import { AddressCell, ConntrackEntry } from '../conntrack/conntrack-entry.ts';
 import { CtGroup } from '../conntrack/ctnetlink-protocol.ts';
-import { ConntrackSysctls } from '../host/sysctl.ts';
+import { DatagramRing } from '../reading/datagram-ring.ts';
+import { receiveNow } from '../reading/receive-loop.ts';
 import { NETLINK_NETFILTER } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { DatagramRing } from './datagram-ring.ts';
-import { receiveNow } from './receive-loop.ts';
+import { ConntrackSysctls } from './sysctl.ts';
 
 /** In a larger table, the kernel soon finds the entries for a page of a dump. */
 const entriesMax = 1_000;
