@@ -31,6 +31,7 @@ import { UnprotectedFlows } from '../sync-mode/unprotected-flows.ts';
 import { Turns } from '../tasks.ts';
 import { AsymmetryProbe } from '../traffic/asymmetry-probe.ts';
 import { PacketMeter } from '../traffic/packet-meter.ts';
+import { UnrepliedCandidates } from '../traffic/unreplied-candidates.ts';
 import { DataThreadLink } from './data-thread-link.ts';
 import { EventDispatch } from './event-dispatch.ts';
 import { OwnAddresses } from './own-addresses.ts';
@@ -54,6 +55,7 @@ type OwnParts =
   | 'allVips'
   | 'floating'
   | 'probeBudget'
+  | 'unreplied'
   | 'proofFailure'
   | 'restorePhase'
   | 'isMasterBeside';
@@ -103,6 +105,7 @@ export class Firewall {
       allVips: () => this.options.domain.virtualAddresses,
       floating: () => this.ownAddresses.current.floating,
       probeBudget: new ProbeBudget(),
+      unreplied: new UnrepliedCandidates((flow) => this.asymmetry.isCandidate(flow)),
       proofFailure: () => this.proof.answers.lastingFailure,
       restorePhase: () => this.restore?.phase ?? 'none',
       ...{

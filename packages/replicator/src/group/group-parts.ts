@@ -35,6 +35,7 @@ import type { Steering } from '../steering/steering.ts';
 import type { UnprotectedFlows } from '../sync-mode/unprotected-flows.ts';
 import type { Turns } from '../tasks.ts';
 import { CarriedFlows } from '../traffic/carried-flows.ts';
+import type { UnrepliedCandidates } from '../traffic/unreplied-candidates.ts';
 import { KernelEvents } from './kernel-events.ts';
 
 /** What the traffic groups of a firewall share. */
@@ -53,6 +54,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   /** This firewall's addresses that it has had only as MASTER. */
   readonly floating: () => readonly string[];
   readonly probeBudget: ProbeBudget;
+  readonly unreplied: UnrepliedCandidates;
   /** Why the proofs of this firewall's kernel have been failing for a while. */
   readonly proofFailure: () => string | null;
   readonly restorePhase: () => RestorePhase;
@@ -138,8 +140,8 @@ export function makeGroupParts(
   });
   const ownerChanges = new OwnerChanges(both);
   const expectations = new ExpectationComparison({ ...both, ownerChanges });
-  const observe = (truth: Truth): DumpObserver | null =>
-    carried.observe(capture.running ? role.observeDump(truth) : null);
+  const observe = (truth: Truth): DumpObserver =>
+    firewall.unreplied.observe(carried.observe(capture.running ? role.observeDump(truth) : null));
   const reconciler = new Reconciler({ ...both, expectations, observe });
   const parts = { ...both, ownerChanges, reconciler };
   const promotion = new Promotion(parts);

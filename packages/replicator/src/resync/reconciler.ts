@@ -37,7 +37,7 @@ interface Context extends CaptureParts {
   readonly forwarders: Forwarders;
   readonly proxySockets?: ProxySockets;
   /** Called when a scan begins. */
-  readonly observe: (truth: Truth) => DumpObserver | null;
+  readonly observe: (truth: Truth) => DumpObserver;
 }
 
 /** `repair` and `partial` are resyncs. The others are an `Inspection`. */

@@ -5,11 +5,12 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import { TcpState } from '@raftwall/netlink/constants';
+import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import type { CaptureParts } from '../capture/capture.ts';
 import { sameKey } from '../flows/flow-place.ts';
 import type { KeyMemory } from '../flows/key-memory.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { isOffloaded } from '../flows/offload.ts';
 import { checksWindows } from '../flows/tcp-tracking.ts';
 import type { KernelEntryCursor, PageReader } from '../ports.ts';
 import { readEvents } from '../tasks.ts';
@@ -56,6 +57,8 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   nearRows = 0;
   /** The least time that the entry of any other row has left. */
   farSeconds = Infinity;
+  /** Packets can change more than the timeout of some entry, without an event. */
+  hasSilentFlows = false;
   /** `isUnfinished`: repairs remain. `isUnclean`: there are extra entries that may not be deleted yet. */
   isUnfinished = false;
   isUnclean = false;
@@ -201,6 +204,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     const hasEvent = !touched.isEmpty && touched.has(this.key);
     // The event of the tuple's next connection was lost.
     if (!hasEvent) revoked.forget(entry);
+    this.hasSilentFlows ||= changesSilently(entry);
     if (slot < 0) {
       this.extras += 1;
       return this.onExtra(entry, hasEvent);
@@ -241,4 +245,10 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     const { table } = this.context;
     return table.localIndex(slot) > this.#startIndex || (table.localFlags(slot) & queued) !== 0;
   }
+}
+
+/** A helper shifts sequence numbers, SCTP gets new tags, and a flow leaves its flowtable. */
+function changesSilently(entry: FlowFields): boolean {
+  const hasHelper = (entry.attributes & FlowAttribute.helper) !== 0;
+  return hasHelper || entry.protocol === Protocol.sctp || isOffloaded(entry);
 }

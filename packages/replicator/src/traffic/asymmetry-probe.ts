@@ -12,6 +12,7 @@ import { isInjectable } from '../kernel/refused-attributes.ts';
 import { isWitness } from '../log/cluster-state.ts';
 import type { NodeContext } from '../log/node-context.ts';
 import { KernelEventKind, type KernelView } from '../ports.ts';
+import type { UnrepliedCandidates } from './unreplied-candidates.ts';
 import { sampleSize, UnrepliedSample } from './unreplied-sample.ts';
 
 export interface AsymmetryProbeOptions {
@@ -22,6 +23,7 @@ export interface AsymmetryProbeOptions {
 
 export interface AsymmetryProbeDependencies extends NodeContext {
   readonly kernel: KernelView;
+  readonly unreplied: UnrepliedCandidates;
   readonly isCandidate: (flow: FlowFields) => boolean;
   readonly hasGroup: (flow: FlowFields) => boolean;
   /** A number that changes at each failover. null while one is under way, or a member does not understand the messages. */
@@ -85,9 +87,13 @@ export class AsymmetryProbe {
   constructor(options: AsymmetryProbeOptions, dependencies: AsymmetryProbeDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
-    const isCandidate = (flow: FlowFields): boolean =>
-      dependencies.isCandidate(flow) && !this.#watched.has(this.#probe.set(flow).text());
-    this.#sample = new UnrepliedSample({ ...dependencies, isCandidate });
+    this.#sample = new UnrepliedSample(dependencies);
+  }
+
+  /** Whether a sample may have the flow. */
+  isCandidate(flow: FlowFields): boolean {
+    if (!this.#dependencies.isCandidate(flow)) return false;
+    return this.#watched.size === 0 || !this.#watched.has(this.#probe.set(flow).text());
   }
 
   /** The newest of the last five minutes. */
@@ -109,6 +115,7 @@ export class AsymmetryProbe {
 
   /** An event that a packet or a timeout has caused. */
   onEvent(kind: number, entry: FlowFields): void {
+    if (kind === KernelEventKind.new) this.#dependencies.unreplied.noteNew(entry);
     if (entry.protocol === Protocol.udp && entry.status & natStatus) this.#onNatEvent(kind, entry);
     if (this.#watched.size === 0) return;
     const name = this.#probe.set(entry).text();

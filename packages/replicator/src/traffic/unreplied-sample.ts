@@ -1,25 +1,23 @@
-import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
+import type { FlowRecord } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import { sameKey } from '../flows/flow-place.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
 import type { Clock, KernelView } from '../ports.ts';
 import { pause } from '../tasks.ts';
+import { type UnrepliedCandidates, YoungestUnreplied } from './unreplied-candidates.ts';
 
 export interface UnrepliedSampleDependencies {
   readonly kernel: KernelView;
   readonly clock: Clock;
-  /** Whether the flow passes this firewall and the replication filter. */
-  readonly isCandidate: (flow: FlowFields) => boolean;
+  readonly unreplied: UnrepliedCandidates;
 }
 
 /** Of TCP, and again of the other protocols. */
 export const sampleSize = 16;
 /** A timeout that no packet renews falls by at least two seconds in this time. */
 const waitMs = 2_500;
-/** The pause after a dump is so many times as long as the dump, within these bounds. */
-const pausePerDump = 200;
-const [pauseMsMin, pauseMsMax] = [3_000, 120_000];
+const pauseMs = 3_000;
 
 /** Picks flows of this kernel that get no reply here. */
 export class UnrepliedSample {
@@ -57,23 +55,13 @@ export class UnrepliedSample {
     return waiting;
   }
 
-  /** Their replies are the most likely to be repeated. */
   async #youngest(): Promise<readonly FlowRecord[]> {
-    const { kernel, clock, isCandidate } = this.#dependencies;
-    const [tcp, others]: [FlowRecord[], FlowRecord[]] = [[], []];
-    const take = (entry: FlowFields): void => {
-      const best = entry.protocol === Protocol.tcp ? tcp : others;
-      const leastSeconds = best[sampleSize - 1]?.timeoutSeconds ?? 0;
-      if (entry.timeoutSeconds <= leastSeconds || !isCandidate(entry)) return;
-      best[Math.min(best.length, sampleSize - 1)] = copyOfFlow(entry);
-      best.sort((left, right) => right.timeoutSeconds - left.timeoutSeconds);
-    };
-    const startMs = clock.nowMs();
-    await kernel.dump((page) => {
-      while (page.next()) if (!isReplied(page.entry)) take(page.entry);
+    const { kernel, clock, unreplied } = this.#dependencies;
+    const [keys, youngest] = [unreplied.take(), new YoungestUnreplied(sampleSize)];
+    this.#dueAtMs = clock.nowMs() + pauseMs;
+    await kernel.lookup(keys, 'original', (position, entry) => {
+      if (sameKey(entry, keys[position]!) && unreplied.keep(entry)) youngest.offer(entry);
     });
-    const pauseMs = pausePerDump * (clock.nowMs() - startMs);
-    this.#dueAtMs = startMs + Math.min(pauseMsMax, Math.max(pauseMsMin, pauseMs));
-    return [...tcp, ...others];
+    return youngest.flows;
   }
 }

@@ -89,3 +89,40 @@ it('repairs a standby soon when a proof finds a difference', async () => {
   await clock.advance(40_000);
   expect(fw2.kernel.has(flowOf({ sport: 2 }))).toBe(true);
 });
+
+/** A full resync is due every 21 s, and each node has just had one. */
+async function idleSite(...others) {
+  const it = await site({ reconciler: { ...reconcilerDefaults, fullPauseMsPerEntry: 1_000 } });
+  for (let sport = 2; sport <= 21 - others.length; sport += 1)
+    it.fw1.kernel.born(flowOf({ sport }));
+  for (const flow of others) it.fw1.kernel.born(flow);
+  await it.clock.advance(5_000);
+  for (const { replicator } of it.cluster.nodes) await replicator.reconcileNow();
+  const dumps = () => it.cluster.nodes.map(({ kernel }) => kernel.dumps);
+  return { ...it, dumps, before: dumps() };
+}
+
+it('rarely dumps a table in which nothing changes', async () => {
+  const { clock, dumps, before } = await idleSite();
+  await clock.advance(100_000);
+  expect(dumps()).toEqual(before);
+  await clock.advance(60_000);
+  expect(dumps()).toEqual(before.map((it) => it + 1));
+});
+
+it('finds a difference in such a table at the usual time', async () => {
+  const { clock, fw1, fw2, fw3 } = await idleSite();
+  await clock.advance(35_000);
+  fw3.kernel.vanished(flowOf({ sport: 2 }));
+  await clock.advance(30_000);
+  expect(fw3.kernel.has(flowOf({ sport: 2 }))).toBe(true);
+  fw1.kernel.unobserved(flowOf({ sport: 99 }));
+  await clock.advance(30_000);
+  expect(fw2.kernel.has(flowOf({ sport: 99 }))).toBe(true);
+});
+
+it('keeps dumping it if a flow can change without an event', async () => {
+  const { clock, dumps, before } = await idleSite(flowOf({ helper: 'sip', sport: 98 }));
+  await clock.advance(100_000);
+  expect(dumps()[0]).toBeGreaterThanOrEqual(before[0] + 3);
+});
