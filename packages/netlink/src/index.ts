@@ -56,7 +56,7 @@ export type {
   DumperOptions,
   EventListenerOptions,
 } from './options.ts';
-export type { Pace } from './pace.ts';
+export type { Pace, RelaxedEvents } from './pace.ts';
 export { deleteTable } from './queue/nft-transaction.ts';
 export { PacketQueue, type QueuedPacket } from './queue/packet-queue.ts';
 export { QueueRules } from './queue/queue-rules.ts';

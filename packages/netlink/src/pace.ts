@@ -10,6 +10,9 @@ export interface Pace {
   readonly paceMsBusy?: number;
 }
 
+/** The events that may wait for 100 ms. `urgentEventFilter` defines the routine ones. */
+export type RelaxedEvents = 'none' | 'routine' | 'all';
+
 /** Milliseconds to sleep when `count` events, at least one, came in the last `elapsedMs`. */
 export function pauseMs(pace: Pace, count: number, elapsedMs: number): number {
   const gatheringMs = (pace.paceEvents * elapsedMs) / count;

@@ -1,6 +1,8 @@
 import { FlowAttribute, type FlowFields, type FlowRecord } from '@raftwall/flow-table';
 import type { Random } from 'raft-ts/testing';
+import { isClosingTcp } from '../src/flows/flow-progress.ts';
 import { copyOfFlow } from '../src/flows/packed-flows.ts';
+import { isReplied } from '../src/flows/tcp-tracking.ts';
 import type {
   Clock,
   FlowTimeouts,
@@ -12,7 +14,7 @@ import type {
   LookupBy,
   PageReader,
 } from '../src/ports.ts';
-import { Errno } from '../src/ports.ts';
+import { Errno, KernelEventKind } from '../src/ports.ts';
 import { pause } from '../src/tasks.ts';
 import {
   type ConntrackModel,
@@ -50,6 +52,8 @@ interface QueuedEvent {
 }
 
 const dumpPages = 3;
+const routineDelayMsMax = 100;
+const hurryMs = 5_000;
 /** Several CPUs send events, so that two of them may change places. */
 const reorderChance = 0.02;
 const stallChance = 0.02;
@@ -60,6 +64,10 @@ export class SimKernel implements Kernel {
   #handlers: KernelHandlers | null = null;
   #events: QueuedEvent[] = [];
   #isOverrun = false;
+  #mayRoutineWait = false;
+  #hurriedUntilMs = Number.NEGATIVE_INFINITY;
+  /** Whether all queued events wait for `routineDelayMsMax`. */
+  #isGathering = false;
   /** Requests are answered in order. */
   #busyUntilMs = 0;
 
@@ -79,7 +87,15 @@ export class SimKernel implements Kernel {
     if (!isOverrun) this.#reportOverrun(0);
   }
 
-  hurry(): void {}
+  hurry(): void {
+    this.#hurriedUntilMs = this.#dependencies.clock.nowMs() + hurryMs;
+    if (this.#isGathering) this.#deliverSoon();
+  }
+
+  relax(events: 'none' | 'routine' | 'all'): void {
+    this.#mayRoutineWait = events === 'routine';
+    if (this.#isGathering && !this.#mayRoutineWait) this.#deliverSoon();
+  }
 
   async caughtUp(): Promise<void> {
     await this.#turn();
@@ -192,14 +208,23 @@ export class SimKernel implements Kernel {
       return;
     }
     const events = this.#events;
-    if (events.length === 0) {
-      const stallMs = random.chance(stallChance) ? (this.#dependencies.eventStallMs ?? 0) : 0;
-      clock.setTimer(random.between(0, eventDelayMsMax + stallMs), () => this.#deliver());
-    }
+    const mayWait =
+      this.#mayRoutineWait && clock.nowMs() >= this.#hurriedUntilMs && isRoutine(event);
+    if (events.length === 0 && mayWait) {
+      this.#isGathering = true;
+      clock.setTimer(random.between(0, routineDelayMsMax), () => this.#deliver());
+    } else if (events.length === 0 || (this.#isGathering && !mayWait)) this.#deliverSoon();
     const last = events.at(-1);
     // The updates of one flow are ordered by its packets.
     const isSwapped = last?.entry.mark !== event.entry.mark && random.chance(reorderChance);
     events.splice(events.length - Number(isSwapped), 0, event);
+  }
+
+  #deliverSoon(): void {
+    const { clock, random, eventStallMs = 0 } = this.#dependencies;
+    const stallMs = random.chance(stallChance) ? eventStallMs : 0;
+    this.#isGathering = false;
+    clock.setTimer(random.between(0, eventDelayMsMax + stallMs), () => this.#deliver());
   }
 
   #reportOverrun(times: number): void {
@@ -213,9 +238,16 @@ export class SimKernel implements Kernel {
     const events = this.#events;
     if (events.length === 0) return;
     this.#events = [];
+    this.#isGathering = false;
     for (const { entry } of events) this.#dependencies.onEvent?.(entry);
     this.#handlers?.onEvents(cursorOver(events));
   }
+}
+
+function isRoutine({ kind, entry, portId }: QueuedEvent): boolean {
+  if (portId !== 0) return false;
+  if (kind === KernelEventKind.new && !isReplied(entry)) return true;
+  return kind === KernelEventKind.destroy || isClosingTcp(entry);
 }
 
 /** An object that has the fields of the next item after each `next`. */

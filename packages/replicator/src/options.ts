@@ -121,6 +121,8 @@ export const copiedWindowMs = 100;
  * older than 2 s to be on disk at a power cut.
  */
 export const rareWindowMs = 900;
+/** Meanwhile the data thread gathers routine events for this long. Every fourth of its messages then causes a commit. */
+export const rareGatherMs = 220;
 
 export const captureDefaults: CaptureOptions = {
   admit: 'replied',

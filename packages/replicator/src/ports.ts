@@ -73,8 +73,8 @@ export interface Kernel {
   listen(handlers: KernelHandlers): Promise<void>;
   /** Events are normally gathered for some milliseconds, to save CPU. This turns that off for some seconds. */
   hurry(): void;
-  /** While it is on, events may be gathered for 100 ms. */
-  relax?(isOn: boolean): void;
+  /** These events may be gathered for 100 ms. Routine are a new entry without a reply, a step of a TCP close, and a delete by the kernel. */
+  relax?(events: 'none' | 'routine' | 'all'): void;
   /** Resolves when every event from before the call has been delivered. It never resolves if its marker is lost in an overrun. */
   caughtUp(): Promise<void>;
   /** Creates a batch, which one caller keeps and reuses. */

@@ -9,6 +9,7 @@ import {
   ConntrackSysctls,
   EventListener,
   NetlinkError,
+  type RelaxedEvents,
 } from '@raftwall/netlink';
 import type { KernelBatch, KernelHandlers, LookupBy } from '@raftwall/replicator';
 import { InjectBatch } from './inject-batch.ts';
@@ -33,7 +34,7 @@ export class ThreadKernel {
   #listener: EventListener | null = null;
   #handlers: KernelHandlers | null = null;
   #isInHandler = false;
-  #isRelaxed = false;
+  #relaxed: RelaxedEvents = 'none';
   /** Malformed events reported so far. */
   #malformed = 0;
 
@@ -76,9 +77,9 @@ export class ThreadKernel {
     this.#listener?.hurry();
   }
 
-  relax(isOn: boolean): void {
-    this.#isRelaxed = isOn;
-    this.#listener?.relax(isOn);
+  relax(events: RelaxedEvents): void {
+    this.#relaxed = events;
+    this.#listener?.relax(events);
   }
 
   /** A backlog is read over several turns of the loop, because TLS sends only once in each. */
@@ -161,7 +162,7 @@ export class ThreadKernel {
         metrics: null,
       },
     );
-    listener.relax(this.#isRelaxed);
+    listener.relax(this.#relaxed);
     return listener;
   }
 

@@ -79,7 +79,7 @@ it('reads the first event at once, and later ones after a pause unless it is hur
 });
 
 it.each([
-  ['it is no longer relaxed', (kernel: ThreadKernel) => kernel.relax(false)],
+  ['it is no longer relaxed', (kernel: ThreadKernel) => kernel.relax('none')],
   ['it is hurried', (kernel: ThreadKernel) => kernel.hurry()],
   ['a reader asks', (kernel: ThreadKernel) => kernel.caughtUp()],
   ['100 ms are over', () => vi.advanceTimersByTime(50)],
@@ -88,7 +88,7 @@ it.each([
   const { kernel, kinds } = await listen({ ...kernelIn(namespace), pace });
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
-  kernel.relax(true);
+  kernel.relax('all');
   for (let round = 0; round < 2; round++) {
     create(1);
     await turns();

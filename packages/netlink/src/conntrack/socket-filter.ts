@@ -1,12 +1,22 @@
-import { AF_INET, AF_INET6, Protocol } from '../constants.ts';
-import { Cta, SUBSYSTEM_CTNETLINK, SUBSYSTEM_EXPECTATIONS } from './ctnetlink-protocol.ts';
+import { AF_INET, AF_INET6, ConntrackStatus, Protocol, TcpState } from '../constants.ts';
+import { NLM_F_CREATE } from '../socket/netlink-protocol.ts';
+import {
+  Cta,
+  CtaProtoInfo,
+  CtaTcp,
+  CtMessage,
+  SUBSYSTEM_CTNETLINK,
+  SUBSYSTEM_EXPECTATIONS,
+} from './ctnetlink-protocol.ts';
 
 /** Opcodes of classic BPF (linux/filter.h). Loads are in network byte order; A is the accumulator, X the index. */
 const Opcode = {
   loadWord: 0x20,
   loadHalf: 0x28,
   loadByte: 0x30,
+  loadWordAtX: 0x40,
   loadHalfAtX: 0x48,
+  loadByteAtX: 0x50,
   loadScratch: 0x60,
   storeScratch: 0x02,
   setA: 0x00,
@@ -21,8 +31,11 @@ const Opcode = {
 const ACCEPT = 0xffffffff;
 const DROP = 0;
 
+const OFFSET_MESSAGE = 4;
 /** Second byte of the message type, which is in host order: the subsystem of netfilter, 0 for control messages. */
 const OFFSET_SUBSYSTEM = 5;
+/** Second byte of the flags, which are in host order too. */
+const OFFSET_HIGH_FLAGS = 7;
 const OFFSET_PORT_ID = 12;
 const OFFSET_FAMILY = 16;
 const OFFSET_ATTRIBUTES = 20;
@@ -31,6 +44,9 @@ const LAYOUT_IPV4 = { source: 32, destination: 40, protocol: 52 } as const;
 const LAYOUT_IPV6 = { source: 32, destination: 52, protocol: 76 } as const;
 /** SKF_AD_OFF + SKF_AD_NLATTR: looks for the attribute with the number X from offset A on; A becomes its offset, or 0. */
 const FIND_ATTRIBUTE = 0xfffff000 + 12;
+/** SKF_AD_OFF + SKF_AD_NLATTR_NEST: the same, inside the attribute at offset A. */
+const FIND_NESTED_ATTRIBUTE = 0xfffff000 + 16;
+const ATTRIBUTE_HEADER_BYTES = 4;
 
 const INSTRUCTION_BYTES = 8;
 /** The kernel takes 4096 (BPF_MAXINSNS); what else there is to filter must fit behind the prefixes. */
@@ -72,13 +88,28 @@ export interface EventFilterOptions {
  * always pass, expectations unless their port id is ignored. Returns null when nothing is to be filtered.
  */
 export function eventFilter(options: EventFilterOptions): Uint8Array | null {
-  const { ignorePortIds, protocols, ignorePrefixes, zones } = options;
-  const flows = [
+  const flows = flowPart(options);
+  return options.ignorePortIds.length + flows.length === 0 ? null : programOf(options, flows);
+}
+
+/**
+ * Like `eventFilter`, but it also drops the routine events: a new entry without a reply, a step of a TCP close, and a delete by the kernel.
+ * No change by a program is routine.
+ */
+export function urgentEventFilter(options: EventFilterOptions): Uint8Array {
+  return programOf(options, [...flowPart(options), ...routinePart()]);
+}
+
+function flowPart({ protocols, ignorePrefixes, zones }: EventFilterOptions): Instruction[] {
+  return [
     ...(protocols.length > 0 ? protocolPart(protocols) : []),
     ...prefixPart(ignorePrefixes),
     ...(zones.length > 0 ? zonePart(zones) : []),
   ];
-  if (ignorePortIds.length === 0 && flows.length === 0) return null;
+}
+
+function programOf(options: EventFilterOptions, flows: readonly Instruction[]): Uint8Array {
+  const { ignorePortIds } = options;
   const subsystem = instruction(Opcode.loadByte, OFFSET_SUBSYSTEM);
   const program = [
     subsystem,
@@ -199,8 +230,44 @@ function zonePart(zones: readonly number[]): Instruction[] {
     compare(0, 0, 1),
     instruction(Opcode.jump, 2 + drop.length),
     instruction(Opcode.aToX, 0),
-    instruction(Opcode.loadHalfAtX, 4),
+    instruction(Opcode.loadHalfAtX, ATTRIBUTE_HEADER_BYTES),
     ...drop,
+  ];
+}
+
+function routinePart(): Instruction[] {
+  const { finWait, closeWait, lastAck, timeWait, close } = TcpState;
+  const dropIfUnreplied = [
+    ...findOrAccept(Cta.status),
+    instruction(Opcode.loadWordAtX, ATTRIBUTE_HEADER_BYTES),
+    instruction(Opcode.and, ConntrackStatus.seenReply),
+    ...dropIf(0),
+  ];
+  return [
+    instruction(Opcode.loadWord, OFFSET_PORT_ID),
+    ...acceptUnless(0),
+    instruction(Opcode.loadByte, OFFSET_MESSAGE),
+    ...dropIf(CtMessage.delete),
+    instruction(Opcode.loadByte, OFFSET_HIGH_FLAGS),
+    instruction(Opcode.and, NLM_F_CREATE >> 8),
+    compare(0, dropIfUnreplied.length, 0),
+    ...dropIfUnreplied,
+    ...findOrAccept(Cta.protoInfo, CtaProtoInfo.tcp, CtaTcp.state),
+    instruction(Opcode.loadByteAtX, ATTRIBUTE_HEADER_BYTES),
+    ...[finWait, closeWait, lastAck, timeWait, close].flatMap(dropIf),
+  ];
+}
+
+/** Leaves the offset of the innermost attribute in X. Accepts a message that lacks it. */
+function findOrAccept(...nesting: readonly number[]): Instruction[] {
+  return [
+    instruction(Opcode.setA, OFFSET_ATTRIBUTES),
+    ...nesting.flatMap((attribute, depth) => [
+      instruction(Opcode.setX, attribute),
+      instruction(Opcode.loadWord, depth === 0 ? FIND_ATTRIBUTE : FIND_NESTED_ATTRIBUTE),
+      ...acceptIf(0),
+    ]),
+    instruction(Opcode.aToX, 0),
   ];
 }
 

@@ -1,9 +1,10 @@
 import { ConntrackCursor, type ExpectationHandler } from '../conntrack/conntrack-cursor.ts';
 import { CtGroup, ExpectationGroup } from '../conntrack/ctnetlink-protocol.ts';
-import { eventFilter, isTcpEvent } from '../conntrack/socket-filter.ts';
+import { eventFilter, isTcpEvent, urgentEventFilter } from '../conntrack/socket-filter.ts';
 import { ChannelClosedError, NetlinkError } from '../errors.ts';
 import type { NetlinkMetrics } from '../metrics.ts';
 import { type EventListenerOptions, eventListenerOptions } from '../options.ts';
+import type { RelaxedEvents } from '../pace.ts';
 import { MessageWriter } from '../socket/message-writer.ts';
 import {
   NETLINK_NETFILTER,
@@ -18,6 +19,7 @@ import {
   IDLE_RECEIVE_TIMEOUT_MS,
 } from './datagram-reader.ts';
 import { LoopReader } from './loop-reader.ts';
+import { WAKE_UP_BUFFER_BYTES } from './wake-up-socket.ts';
 
 /** Longest event; one with every attribute there is takes about 700 bytes. */
 const EVENT_BYTES_MAX = 1024;
@@ -68,10 +70,19 @@ export class EventListener {
     const options = eventListenerOptions(given);
     const { paceMsMin, paceMsMax, paceEvents } = options;
     this.#dependencies = dependencies;
-    this.#socket = openSocket(options, [
+    const groups = [
       ...Object.values(CtGroup),
       ...(dependencies.onExpectation ? Object.values(ExpectationGroup) : []),
-    ]);
+    ];
+    // The kernel delivers an event to the newest socket first.
+    const small = { ...options, receiveBufferBytes: WAKE_UP_BUFFER_BYTES };
+    const wakeUpSocket = options.inline ? openSocket(small, groups, urgentEventFilter) : undefined;
+    try {
+      this.#socket = openSocket(options, groups, eventFilter);
+    } catch (error) {
+      wakeUpSocket?.close();
+      throw error;
+    }
     this.portId = this.#socket.portId;
     const handlers: DatagramReaderHandlers = {
       onDatagrams: () => this.#onDatagrams(),
@@ -82,8 +93,9 @@ export class EventListener {
       onFailure: dependencies.onFailure,
     };
     const parts = { socket: this.#socket, handlers };
+    const isUrgent = options.prefersTcp ? isTcpEvent : undefined;
     this.#reader = options.inline
-      ? new LoopReader(options, { ...parts, isUrgent: options.prefersTcp ? isTcpEvent : undefined })
+      ? new LoopReader(options, { ...parts, isUrgent, wakeUpSocket })
       : new DatagramReader(
           {
             script: new URL('./reader-worker.js', import.meta.url),
@@ -126,9 +138,9 @@ export class EventListener {
     this.#reader.hurry(HURRIED_PAUSES);
   }
 
-  /** With `inline`: while it is on, events are gathered for up to 100 ms, unless `hurry` is called. */
-  relax(isOn: boolean): void {
-    if (this.#reader instanceof LoopReader) this.#reader.relax(isOn);
+  /** With `inline`: these events are gathered for up to 100 ms, unless `hurry` is called. All events keep their order. */
+  relax(events: RelaxedEvents): void {
+    if (this.#reader instanceof LoopReader) this.#reader.relax(events);
   }
 
   /**
@@ -191,18 +203,22 @@ export class EventListener {
 }
 
 /** A filter that exceeds net.core.optmem_max (20 KiB on Linux 6.1) gets ENOMEM. It is tried again with half of its prefixes. */
-function openSocket(options: EventListenerOptions, groups: readonly number[]): NetlinkSocket {
+function openSocket(
+  options: EventListenerOptions,
+  groups: readonly number[],
+  filterOf: typeof eventFilter,
+): NetlinkSocket {
   const { namespace, receiveBufferBytes, ignorePrefixes } = options;
   try {
     return new NetlinkSocket({
       ...{ protocol: NETLINK_NETFILTER, namespace, receiveBufferBytes, groups },
       receiveTimeoutMs: IDLE_RECEIVE_TIMEOUT_MS,
-      filter: eventFilter(options),
+      filter: filterOf(options),
     });
   } catch (error) {
     const isTooLarge = error instanceof NetlinkError && error.errnoName === 'ENOMEM';
     if (!isTooLarge || ignorePrefixes.length === 0) throw error;
     const half = ignorePrefixes.slice(0, ignorePrefixes.length >> 1);
-    return openSocket({ ...options, ignorePrefixes: half }, groups);
+    return openSocket({ ...options, ignorePrefixes: half }, groups, filterOf);
   }
 }

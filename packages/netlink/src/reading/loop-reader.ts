@@ -1,4 +1,4 @@
-import { type Pace, pauseMs } from '../pace.ts';
+import { type Pace, pauseMs, type RelaxedEvents } from '../pace.ts';
 import type { DatagramSource } from '../socket/datagram-source.ts';
 import type { NetlinkSocket } from '../socket/netlink-socket.ts';
 import { ReadWatch } from '../socket/read-watch.ts';
@@ -7,21 +7,29 @@ import type { DatagramReaderHandlers } from './datagram-reader.ts';
 import { DatagramRing } from './datagram-ring.ts';
 import { loopLoad } from './loop-load.ts';
 import { receiveNow } from './receive-loop.ts';
+import { WakeUpSocket } from './wake-up-socket.ts';
 
 /** A queued datagram takes more than this of the receive buffer. */
 const QUEUED_BYTES_MIN = 512;
 /** Of one turn, in which a reader that is behind searches the socket for urgent datagrams. */
 const RECEIVES_MAX = 16;
 const RELAXED_PAUSE_MS = 100;
+/** The two urgent events of a handshake often come close together. A timer after them would usually find nothing. */
+const WAKE_UPS_BEFORE_TIMER = 3;
 
 interface LoopReaderDependencies {
   readonly socket: NetlinkSocket;
   readonly handlers: DatagramReaderHandlers;
   /** Without it, all datagrams keep their order. */
   readonly isUrgent?: IsUrgent | undefined;
+  /** For a `WakeUpSocket`. It must get each event after `socket` does. */
+  readonly wakeUpSocket?: NetlinkSocket | undefined;
 }
 
-/** Reads a socket on the calling thread's event loop: at once after a silence, and by a timer while datagrams keep coming. */
+/**
+ * Reads a socket on the calling thread's event loop: at once after a silence, and by a timer while datagrams keep coming.
+ * At rates in between, it can wait for the urgent datagrams alone.
+ */
 export class LoopReader {
   /** There is no thread that could wait. */
   readonly fullWaits = 0;
@@ -32,13 +40,16 @@ export class LoopReader {
   readonly #ring: DatagramRing;
   readonly #backlog: Backlog;
   readonly #watch: ReadWatch;
+  readonly #wakeUps: WakeUpSocket | undefined;
   #timer: NodeJS.Timeout | undefined;
   /** The delay of `#timer`; 0 if it cannot be used again. */
   #timerMs = 0;
   #immediate: NodeJS.Immediate | null = null;
   #lastReadMs = 0;
+  /** The reads in a row that have found datagrams, each within a pause of the one before. */
+  #closeReads = 0;
   #hurriedPauses = 0;
-  #isRelaxed = false;
+  #relaxed: RelaxedEvents = 'none';
   #isReading = false;
   #isStopped = false;
 
@@ -52,6 +63,8 @@ export class LoopReader {
     this.#handlers = dependencies.handlers;
     this.#ring.prepareWriter();
     this.#watch = new ReadWatch(this.#socket.fd, this.#turn);
+    const { wakeUpSocket } = dependencies;
+    this.#wakeUps = wakeUpSocket && new WakeUpSocket(wakeUpSocket, this.#turn);
   }
 
   /** The datagrams; readable inside `onDatagrams`. */
@@ -83,16 +96,17 @@ export class LoopReader {
     this.#endLongPause();
   }
 
-  /** While it is on, a pause lasts until `paceEvents` datagrams have come, or for 100 ms. */
-  relax(isOn: boolean): void {
-    if (this.#isRelaxed && !isOn) this.#endLongPause();
-    this.#isRelaxed = isOn;
+  /** With `all`, a pause lasts until `paceEvents` datagrams have come, or for 100 ms. `routine` needs the wake-up socket. */
+  relax(events: RelaxedEvents): void {
+    if (this.#relaxed !== 'none' && this.#relaxed !== events) this.#endLongPause();
+    this.#relaxed = events;
   }
 
   /** The socket is closed when this returns. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     clearTimeout(this.#timer);
+    this.#wakeUps?.close();
     this.#watch.close();
     this.#socket.close();
   }
@@ -109,12 +123,13 @@ export class LoopReader {
     } finally {
       if (this.#isStopped) this.#watch.stop();
       else if (this.#needsTurn) this.#readNextTurn();
-      else this.#pause(count === 0 || count >= this.#slots ? 0 : this.#pauseAfter(count));
+      else this.#waitAfter(count);
     }
   };
 
   #readNextTurn(): void {
     this.#watch.stop();
+    this.#wakeUps?.stop();
     this.#immediate ??= setImmediate(() => {
       this.#immediate = null;
       this.#turn();
@@ -122,26 +137,43 @@ export class LoopReader {
   }
 
   #endLongPause(): void {
-    if (this.#timerMs <= this.#pace.paceMsMin) return;
+    if (this.#timerMs <= this.#pace.paceMsMin && this.#relaxed !== 'routine') return;
     clearTimeout(this.#timer);
     this.#timerMs = 0;
-    this.#watch.start();
+    this.#pause(0);
   }
 
-  #pauseAfter(count: number): number {
-    const pace = this.#isRelaxed ? { ...this.#pace, paceMsMax: RELAXED_PAUSE_MS } : this.#pace;
+  #waitAfter(count: number): void {
+    const elapsedMs = performance.now() - this.#lastReadMs;
+    if (count > 0) this.#lastReadMs += elapsedMs;
+    const isClose = elapsedMs < this.#pace.paceMsMin || this.#closeReads >= WAKE_UPS_BEFORE_TIMER;
+    this.#closeReads = count > 0 && isClose ? this.#closeReads + 1 : Math.min(count, 1);
+
+    const isSilent = count === 0 && elapsedMs >= RELAXED_PAUSE_MS;
+    if (isSilent || count >= this.#slots) this.#pause(0);
+    else if (this.#waitsForUrgent) this.#pause(RELAXED_PAUSE_MS, 'orWakeUp');
+    else this.#pause(count === 0 ? 0 : this.#pauseAfter(count, elapsedMs));
+    if (count > 0 && this.#hurriedPauses > 0) this.#hurriedPauses--;
+  }
+
+  get #waitsForUrgent(): boolean {
+    const isAllowed = this.#relaxed === 'routine' && this.#hurriedPauses === 0;
+    return isAllowed && this.#closeReads < WAKE_UPS_BEFORE_TIMER;
+  }
+
+  #pauseAfter(count: number, elapsedMs: number): number {
+    const isRelaxed = this.#relaxed === 'all';
+    const pace = isRelaxed ? { ...this.#pace, paceMsMax: RELAXED_PAUSE_MS } : this.#pace;
     const { paceMsMin, paceMsMax, paceMsBusy = paceMsMin } = pace;
     if (paceMsMax <= paceMsMin)
       return Math.round(paceMsMin + (paceMsBusy - paceMsMin) * loopLoad());
-    const elapsedMs = performance.now() - this.#lastReadMs;
-    this.#lastReadMs += elapsedMs;
-    if (this.#hurriedPauses === 0) return Math.round(pauseMs(pace, count, elapsedMs));
-    this.#hurriedPauses--;
-    return paceMsMin;
+    return this.#hurriedPauses > 0 ? paceMsMin : Math.round(pauseMs(pace, count, elapsedMs));
   }
 
   /** With 0, the next read comes as soon as the socket has data. */
-  #pause(milliseconds: number): void {
+  #pause(milliseconds: number, ending: 'timer' | 'orWakeUp' = 'timer'): void {
+    if (ending === 'orWakeUp') this.#wakeUps!.start();
+    else this.#wakeUps?.stop();
     if (milliseconds === 0) {
       this.#watch.start();
       return;

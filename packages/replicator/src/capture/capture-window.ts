@@ -1,7 +1,7 @@
 import { type FlowFields, FlowKeyProbe, OperationWriter } from '@raftwall/flow-table';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { TableContext } from '../group-context.ts';
-import { type CaptureOptions, copiedWindowMs, rareWindowMs } from '../options.ts';
+import { type CaptureOptions, copiedWindowMs, rareGatherMs, rareWindowMs } from '../options.ts';
 import { Alarm } from '../tasks.ts';
 import { ExpectationCapture } from './expectation-capture.ts';
 import { Outbox } from './outbox.ts';
@@ -157,6 +157,12 @@ export class CaptureWindow {
     else this.#alarm.set(dueMs);
   }
 
+  /** If the data thread's next message would miss the rare commit, that is due now. So no event waits for both. Call `flush` after it. */
+  advanceRareCommit(): void {
+    const sinceMs = this.#context.clock.nowMs() - this.#proposedAtMs;
+    if (this.#windowMs === rareWindowMs && sinceMs + rareGatherMs > rareWindowMs) this.expedite();
+  }
+
   /** What is pending does not wait for the long window that early copies allow. Call `flush` after it. */
   expedite(): void {
     this.#isPrompt = true;
@@ -193,16 +199,17 @@ export class CaptureWindow {
     this.#closedGenerations.length = 0;
   }
 
+  /** While the standbys get new flows directly. */
+  get #windowMs(): number {
+    const isLong = this.#context.commitsRarely() && !this.#isShort;
+    return this.#options.copiedWindowMs ?? (isLong ? rareWindowMs : copiedWindowMs);
+  }
+
   /** The first change after a silence is due at once. */
   #dueMs(): number {
     const { windowMsMin, windowMsMax } = this.#options;
-    if (!this.#context.needsLog() && !this.#isPrompt && this.expectations.ready === 0) {
-      const isLong = this.#context.commitsRarely() && !this.#isShort;
-      return (
-        this.#proposedAtMs +
-        (this.#options.copiedWindowMs ?? (isLong ? rareWindowMs : copiedWindowMs))
-      );
-    }
+    if (!this.#context.needsLog() && !this.#isPrompt && this.expectations.ready === 0)
+      return this.#proposedAtMs + this.#windowMs;
     const isIdle = this.outbox.batches.length === 0;
     return isIdle ? this.#proposedAtMs + windowMsMin : this.#sinceMs + windowMsMax;
   }

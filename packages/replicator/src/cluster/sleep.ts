@@ -16,7 +16,7 @@ export interface SleepDependencies extends Pick<NodeContext, 'clock' | 'consensu
 }
 
 /**
- * Slows Raft's timers while no flows change. The beacons then detect a failure, and so do VRRP and closed connections. The followers fall
+ * Slows Raft's timers while no standby depends on the log for its flows. The beacons then detect a failure, and so do VRRP and closed connections. The followers fall
  * asleep first, and one node that wakes up wakes all. A witness reports no depth, and keeps the cluster awake.
  */
 export class Sleep {

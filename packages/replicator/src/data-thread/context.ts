@@ -112,7 +112,16 @@ export class DataContext {
     this.settings = inOneShape(settings);
     this.generations.memberNumber = settings.number;
     this.timeouts.ofKernel = this.settings.timeouts;
-    this.ports.kernel.relax?.(this.isAlone);
+    this.#setPace();
+  }
+
+  #setPace(): void {
+    const { hasSync, hasDelayed } = this.admission.rules;
+    const needsFirstPacket = hasSync || hasDelayed || this.options.capture.admit === 'all';
+    const mayRoutineWait = this.settings.commitsRarely === true && !needsFirstPacket;
+    this.feed.isRelaxed = mayRoutineWait;
+    if (this.isAlone) this.ports.kernel.relax?.('all');
+    else this.ports.kernel.relax?.(mayRoutineWait ? 'routine' : 'none');
   }
 
   /** Neither another firewall nor the log can take a flow, so nothing is gained by handling it at once. */
@@ -125,6 +134,7 @@ export class DataContext {
     this.admission.setFilter(capture);
     this.admission.rules.replace(replication);
     this.deadlineMs = replication.syncDeadlineMs;
+    this.#setPace();
   }
 
   /** The position of the flow's traffic group; -1 if the flow is not replicated. */

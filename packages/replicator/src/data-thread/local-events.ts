@@ -72,8 +72,16 @@ export class LocalEvents {
       if (value === absorbed) return;
       if (known !== undefined) context.feed.young.release(known);
       if (entry.attributes & promptAttributes) context.feed.expedite();
+      if (value > 0 || !this.#isExpected(kind, entry, group)) context.feed.shorten();
     }
+    if (portId !== 0) context.feed.shorten();
     context.feed.addKernelEvent(kind, entry, value, portId);
+  }
+
+  /** A DESTROY before its time may be the first sign of a lost address. Any other event on a standby shows that packets pass it. */
+  #isExpected(kind: number, entry: FlowFields, group: number): boolean {
+    if (kind === KernelEventKind.destroy) return !isSuspectDestroy(entry, 0);
+    return this.#context.isActive(group);
   }
 
   /** A whole entry of a new connection that no event has shown. */

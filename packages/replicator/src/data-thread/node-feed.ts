@@ -1,4 +1,5 @@
 import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import { rareGatherMs } from '../options.ts';
 import type { Clock } from '../ports.ts';
 import { Alarm } from '../tasks.ts';
 import {
@@ -28,6 +29,8 @@ export class NodeFeed {
   /** Whether a dump is being compared with the table. */
   isWatched = false;
   hasUnreported = false;
+  /** Whether routine events may wait for `rareGatherMs`. */
+  isRelaxed = false;
   /** How often events were lost. The start counts, and the node counts alike. */
   losses = 1;
   /** Nothing is gathered until then. */
@@ -39,6 +42,9 @@ export class NodeFeed {
   readonly #records = new RecordWriter();
   readonly #alarm: Alarm;
   #sentAtMs = Number.NEGATIVE_INFINITY;
+  #eventsSentAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether all the waiting events are routine. */
+  #isRoutine = true;
   #isUrgent = false;
   #unread = 0;
   #hasLost = false;
@@ -54,7 +60,7 @@ export class NodeFeed {
     this.#alarm = new Alarm(ports.clock, () => this.flush());
   }
 
-  /** The caller has released the young connection with this key. */
+  /** The caller has released the young connection with this key. The event is routine, unless the caller calls `shorten` too. */
   addKernelEvent(kind: number, flow: FlowFields, value: number, portId: number): void {
     this.#records.add(flow, kind + portId * portIdFactor, value);
     this.#flushIfFull();
@@ -64,6 +70,7 @@ export class NodeFeed {
   add(kind: number, flow: FlowFields, value = 0): void {
     this.young.releaseAll();
     this.#records.add(flow, kind, value);
+    this.shorten();
     this.#flushIfFull();
   }
 
@@ -73,9 +80,14 @@ export class NodeFeed {
     this.expedite();
   }
 
+  /** One of the events so far is not routine. */
+  shorten(): void {
+    this.#isRoutine = false;
+  }
+
   /** The events so far have a change that only the log brings to the standbys. */
   expedite(): void {
-    this.#sentAtMs = Number.NEGATIVE_INFINITY;
+    this.#sentAtMs = this.#eventsSentAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** A packet waits for the commit of the events so far. */
@@ -90,7 +102,8 @@ export class NodeFeed {
     if (this.#gathers && nowMs >= this.promptUntilMs) this.young.releaseDue(nowMs);
     else this.young.releaseAll();
     const hasEvents = this.#records.count > 0;
-    const dueMs = this.#sentAtMs + (hasEvents ? gatherMs : countsMs);
+    const eventsMs = this.isRelaxed && this.#isRoutine ? rareGatherMs : gatherMs;
+    const dueMs = hasEvents ? this.#eventsSentAtMs + eventsMs : this.#sentAtMs + countsMs;
     const isPrompt = !this.#gathers || (hasEvents && nowMs < this.promptUntilMs);
     if (isPrompt || nowMs >= dueMs) this.flush();
     else this.#alarm.set(dueMs);
@@ -127,9 +140,12 @@ export class NodeFeed {
     const [{ counts, hasUnreported }, isUrgent] = [this, this.#isUrgent];
     this.counts = new DataCounts();
     this.#isUrgent = false;
+    this.#isRoutine = true;
     this.#sentAtMs = this.#ports.clock.nowMs();
+    if (this.#records.count > 0) this.#eventsSentAtMs = this.#sentAtMs;
     const records = this.#records.take();
-    this.#ports.post({ kind: 'events', records, counts, isUrgent, hasUnreported });
+    const isRelaxed = this.#gathers && this.isRelaxed;
+    this.#ports.post({ kind: 'events', records, counts, isUrgent, isRelaxed, hasUnreported });
   }
 
   stop(): void {

@@ -34,7 +34,7 @@ export class EventDispatch {
     this.#dependencies = dependencies;
   }
 
-  onEvents({ records, counts, isUrgent }: DataEvents): void {
+  onEvents({ records, counts, isUrgent, isRelaxed }: DataEvents): void {
     const { groups, selectors, sync } = this.#dependencies;
     const reader = this.#reader.reset(records);
     this.#add(counts);
@@ -49,6 +49,7 @@ export class EventDispatch {
     }
     if (isUrgent) for (const { parts } of groups) parts.capture.window.hurry();
     if (this.#isFlushDue || reader.count === 0) return;
+    if (isRelaxed) for (const { parts } of groups) parts.capture.window.advanceRareCommit();
     this.#isFlushDue = true;
     queueMicrotask(this.#flush);
   }

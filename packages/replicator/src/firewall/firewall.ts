@@ -257,7 +257,7 @@ export class Firewall {
   /** The log has accepted a batch. */
   onBatch(command: BatchCommand, index: number): void {
     this.link.onBatch(command, index);
-    this.context.sleep.wake();
+    if (!this.link.commitsRarely) this.context.sleep.wake();
     this.restore?.stamps.noteFlows();
   }
 

@@ -12,6 +12,7 @@ const compiled = new WeakMap<FlowMatch, FlowTest>();
 export class ReplicationRules {
   /** Whether a flow can be in mode `sync`. */
   hasSync = false;
+  hasDelayed = false;
   /** Whether a flow can be left out, or left for later. */
   skipsFlows = false;
   #default!: Replication;
@@ -25,7 +26,8 @@ export class ReplicationRules {
   replace(options: ReplicationOptions): void {
     const modes = [options.default, ...options.rules.map(({ mode }) => mode)];
     this.hasSync = modes.includes('sync');
-    this.skipsFlows = modes.includes('none') || modes.includes('delayed');
+    this.hasDelayed = modes.includes('delayed');
+    this.skipsFlows = modes.includes('none') || this.hasDelayed;
     this.#default = { mode: options.default, afterMs: options.afterMs };
     this.#rules = options.rules.map((rule) => ({ ...rule, matches: testOf(rule.match) }));
   }

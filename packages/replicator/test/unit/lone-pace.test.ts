@@ -6,16 +6,17 @@ import { pair } from '../support/linked-loops.ts';
 const alone = { peers: [], hasQuorum: false };
 
 it.each([
-  ['without a peer and a quorum', alone, true],
-  ['with a peer', { hasQuorum: false }, false],
-  ['with the quorum of a witness', { peers: [] }, false],
-])('%s, events are gathered for longer: %j, %s', async (_, change, isRelaxed) => {
+  ['without a peer and a quorum', alone, 'all'],
+  ['with a peer', { hasQuorum: false }, 'none'],
+  ['with the quorum of a witness', { peers: [] }, 'none'],
+  ['with rare commits', { commitsRarely: true }, 'routine'],
+])('%s, events are gathered for longer: %j, %s', async (_, change, events) => {
   const { fw1 } = await pair();
   fw1.kernel.relax = vi.fn();
   fw1.loop.onMessage({ kind: 'settings', settings: { ...fw1.settings, ...change } });
-  expect(fw1.kernel.relax).toHaveBeenLastCalledWith(isRelaxed);
+  expect(fw1.kernel.relax).toHaveBeenLastCalledWith(events);
   fw1.loop.onMessage({ kind: 'settings', settings: fw1.settings });
-  expect(fw1.kernel.relax).toHaveBeenLastCalledWith(false);
+  expect(fw1.kernel.relax).toHaveBeenLastCalledWith('none');
 });
 
 it('a lone firewall sweeps its records rarely, and at once when a peer is back', async () => {

@@ -7,7 +7,7 @@ const asleep = ({ firewalls }: Site) =>
 const leaderOf = ({ machines }: Site) =>
   machines.find(({ daemon }) => daemon?.consensus?.status().role === 'leader');
 
-it('sleeps without an election, and wakes for a flow', () =>
+it('sleeps without an election, and commits a flow in its sleep', () =>
   onQuietSite(1, {}, async (site) => {
     const { consensus } = leaderOf(site)!.daemon!;
     let changes = 0;
@@ -16,7 +16,8 @@ it('sleeps without an election, and wakes for a flow', () =>
     expect(asleep(site)).toEqual([true, true, true]);
     site.clients.openOne();
     await site.world.sleep(1_000);
-    expect(asleep(site)).toEqual([false, false, false]);
+    expect(asleep(site)).toEqual([true, true, true]);
+    for (const { daemon } of site.firewalls) expect(daemon!.table.size).toBe(1);
     expect([changes, consensus!.status().role]).toEqual([0, 'leader']);
   }));
 

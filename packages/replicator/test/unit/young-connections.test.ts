@@ -60,3 +60,25 @@ it('a connection in the mode sync does not wait', async () => {
   const { fw1 } = await established('sync');
   expect(eventsOf(fw1)).toContainEqual(opening(SYN_RECV));
 });
+
+it('routine events reach the main thread a few times a second', async () => {
+  const { clock, fw1 } = await established();
+  fw1.posted.length = 0;
+  for (let sport = 100; sport < 150; sport += 1) {
+    fw1.kernel.born(flowOf({ sport, state: SYN_SENT, status: Status.confirmed }));
+    await clock.advance(20);
+  }
+  expect(fw1.posted.length).toBeLessThanOrEqual(5);
+  await clock.advance(220);
+  expect(eventsOf(fw1).filter(({ kind }) => kind === DataEvent.new)).toHaveLength(50);
+});
+
+it.each([
+  ["a program's delete", ({ kernel }) => kernel.deletedBy(77, flowOf())],
+  ['a delete with time left', ({ kernel }) => kernel.cutShort(flowOf())],
+])('%s is no routine event', async (_, act) => {
+  const { clock, fw1 } = await established();
+  act(fw1);
+  await clock.advance(25);
+  expect(eventsOf(fw1).at(-1).kind).toBe(DataEvent.destroy);
+});

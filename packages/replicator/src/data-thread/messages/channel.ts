@@ -163,6 +163,8 @@ export interface DataEvents {
   readonly counts: DataCounts;
   /** A packet waits for the commit. */
   readonly isUrgent: boolean;
+  /** The next routine events come only after `rareGatherMs`. */
+  readonly isRelaxed: boolean;
   /** Whether packets have changed a flow here that another node has yet to commit. */
   readonly hasUnreported: boolean;
 }
