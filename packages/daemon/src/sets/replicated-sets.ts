@@ -230,7 +230,6 @@ export class ReplicatedSets {
     if (this.#isStarting) await this.#followStart(thread);
     await this.#shareStored(thread);
     if (!member.isCaughtUp) return;
-    thread.setFeatureLevel(member.dependencies.state.featureLevel);
     const isChanged = await this.#clock.synchronize(this.#connectedPeers, this.#table);
     const { offsetMs } = this.#clock;
     const lacksTable =

@@ -1,13 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { LegacySetRules, NftSetEvents } from '@raftwall/netlink';
-import {
-  asRunTime,
-  encodeRows,
-  type SetBatch,
-  type SetMerge,
-  SetTable,
-} from '@raftwall/replicator/sets';
+import { encodeRows, type SetBatch, type SetMerge, SetTable } from '@raftwall/replicator/sets';
 import type { FromSetThread, SetThreadOptions, ToSetThread } from './set-messages.ts';
 import { SetPositions } from './set-positions.ts';
 import { type SetContext, SetReplica } from './set-replica.ts';
@@ -24,8 +18,6 @@ const pace = { polled: { parts: 35, minMs: 900 }, other: { parts: 300, minMs: 5_
 const lonePollMsMin = 400;
 /** A batch that takes longer is saved on this disk too. */
 const commitMsMax = 300;
-/** The feature level from which rows may have sources. */
-const sourcesLevel = 5;
 
 interface SentBatch {
   readonly batch: SetBatch;
@@ -55,7 +47,6 @@ export class SetEngine implements SetContext, ChangeSource {
   #sendAtMs = 0;
   #saveAtMs = 0;
   #reported = '';
-  #featureLevel = 0;
   #isStored = false;
   /** When the first table came, if that was a stored one. */
   #storedAtMs: number | null = null;
@@ -102,7 +93,6 @@ export class SetEngine implements SetContext, ChangeSource {
     if (message.kind === 'names') this.#watch(message.names);
     else if (message.kind === 'own-load')
       this.#replicas.find(({ name }) => name === message.name)?.origin.expect(message.load);
-    else if (message.kind === 'level') this.#featureLevel = message.featureLevel;
     else if (message.kind === 'verify') void this.#verify(message.timeoutMs);
     else if (message.kind === 'clock') this.#rebase(this.table, this.index, message.offsetMs);
     else if (message.kind === 'quorum') this.hasQuorum = message.hasQuorum;
@@ -219,9 +209,7 @@ export class SetEngine implements SetContext, ChangeSource {
     const waiting = this.#replicas.filter(({ maySend }) => maySend);
     const replica = waiting[this.#sequence % waiting.length];
     const rows = replica?.merge.take(batchElementsMax) ?? new Map();
-    const loadEnd = replica?.takeLoadEnd();
-    const knowsSources = this.#featureLevel >= sourcesLevel;
-    const bootIndex = knowsSources ? loadEnd : undefined;
+    const bootIndex = replica?.takeLoadEnd();
     if (replica && rows.size === 0) this.#wake();
     const declared = this.#replicas.map(({ id }) => id);
     if (
@@ -233,8 +221,8 @@ export class SetEngine implements SetContext, ChangeSource {
     const batch: SetBatch = {
       ...{ node: this.node, run: this.#run, sequence: ++this.#sequence, declared },
       ...{ atMs: Math.floor(performance.now() + this.offsetMs), wallMs: Date.now() },
-      ...{ set: replica?.id ?? '', bootIndex, knowsSources },
-      rows: new Uint8Array(encodeRows(knowsSources ? rows : asRunTime(rows))),
+      ...{ set: replica?.id ?? '', bootIndex, knowsSources: true },
+      rows: new Uint8Array(encodeRows(rows)),
     };
     this.#sent = { batch, merge: replica?.merge, atMs: performance.now() };
     this.#post({ kind: 'propose', batch });

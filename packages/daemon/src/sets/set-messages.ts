@@ -28,8 +28,6 @@ export type ToSetThread =
   | { readonly kind: 'own-load'; readonly name: string; readonly load: OwnLoad }
   | { readonly kind: 'clock'; readonly offsetMs: number }
   | { readonly kind: 'quorum'; readonly hasQuorum: boolean }
-  /** Of the cluster. It decides what a batch may have. */
-  | { readonly kind: 'level'; readonly featureLevel: number }
   /** Unless the node has caught up with the log, the table and the clock are only its own, and local changes wait. */
   | {
       readonly kind: 'table';

@@ -18,7 +18,6 @@ export class SetThread {
   readonly #exited: Promise<unknown>;
   /** The log indexes that the thread has yet to report. */
   #unreported: number[] = [];
-  #featureLevel = 0;
   #hasQuorum = true;
   #onVerified: (counts: readonly SetCounts[]) => void = () => undefined;
   #verifying: Promise<readonly SetCounts[] | null> | null = null;
@@ -58,11 +57,6 @@ export class SetThread {
   post(message: ToSetThread): void {
     if ('index' in message) this.#unreported.push(message.index);
     this.#worker.postMessage(message);
-  }
-
-  setFeatureLevel(featureLevel: number): void {
-    if (featureLevel !== this.#featureLevel) this.post({ kind: 'level', featureLevel });
-    this.#featureLevel = featureLevel;
   }
 
   setQuorum(hasQuorum: boolean): void {

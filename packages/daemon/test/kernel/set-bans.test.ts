@@ -42,8 +42,8 @@ const kinds = {
 const contents = async (host) =>
   ((await host.sh('nft list sets; ipset save')).match(/(?<=10\.0\.0\.)\d+/g) ?? []).sort().join('');
 
-async function siteOf(test, { name }, script, featureLevel = 5) {
-  const site = await setSite(test, [name], script, featureLevel);
+async function siteOf(test, { name }, script) {
+  const site = await setSite(test, [name], script);
   const { a, b, settle } = site;
   const expectBoth = async (elements) => {
     await settle();
@@ -172,7 +172,7 @@ describe('a ban', { concurrent: slowdown === 1 }, () => {
 
   it('that an earlier release has marked as declared outlasts reloads and boots', async (test) => {
     const { load } = nftFile;
-    const { a, b, site, expectBoth } = await siteOf(test, nftFile, load(), 4);
+    const { a, b, site, expectBoth } = await siteOf(test, nftFile, load());
     const { declared } = site.table.writers.get(a.name);
     const element = {
       value: '',
@@ -191,10 +191,8 @@ describe('a ban', { concurrent: slowdown === 1 }, () => {
     await expectBoth('789');
     await b.sh(load(1));
     await expectBoth('1789');
-    // A member of the earlier release must be able to apply all of it, and find nothing new to delete.
     const stored = () => [...site.table.sets.get(declared[0]).rows.values()].map((it) => it.source);
-    test.expect(stored()).toEqual([...sources, Source.runTime]);
-    site.featureLevel = 5;
+    test.expect(stored()).toEqual([...sources, Source.declared]);
     for (const it of [a, b]) {
       await reboot(it, load(1));
       await expectBoth('1789');

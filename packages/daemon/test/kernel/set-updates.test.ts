@@ -17,8 +17,8 @@ const listed = async (host) =>
     .sort()
     .join(', ');
 
-async function siteWith(test, script, featureLevel = 5) {
-  const site = await setSite(test, NFT, script, featureLevel);
+async function siteWith(test, script) {
+  const site = await setSite(test, NFT, script);
   const { a, b, settle } = site;
   const expectBoth = async (elements) => {
     await settle();
@@ -82,11 +82,10 @@ describe('a load', { concurrent: slowdown === 1 }, () => {
   });
 
   it('keeps the elements that release 0.3.0 has stored, until a load has declared them', async (test) => {
-    const { a, b, site, expectBoth } = await siteWith(test, load(hosts(1, 2)), 4);
+    const { a, b, site, expectBoth } = await siteWith(test, load(hosts(1, 2)));
     // Its rows have neither a source nor statements.
     for (const { rows } of site.table.sets.values())
-      for (const [key, row] of rows) rows.set(key, { ...row, statements: undefined });
-    site.featureLevel = 5;
+      for (const [key, row] of rows) rows.set(key, { ...row, source: 0, statements: undefined });
     for (const it of [a, b]) await restart(it, '');
     await expectBoth(hosts(1, 2));
     await a.sh(load(hosts(1)));
@@ -152,20 +151,17 @@ describe('a copy', { concurrent: slowdown === 1 }, () => {
     test.expect(a.reports[0].fault.text).toContain('two of its ranges cross');
   });
 
-  it.for([5, 4])(
-    'counts, and a renewal keeps its count (feature level %i)',
-    async (featureLevel, test) => {
-      const rule =
-        'chain c { type filter hook output priority 0; udp dport 9 update @s { ip daddr counter }; };';
-      const script = load('', `${PLAIN} flags dynamic; timeout 1h;`, rule);
-      const { a, b, settle } = await siteWith(test, script, featureLevel);
-      for (const it of [a, b, a, b]) {
-        await it.sh("sleep 0.6; bash -c 'echo >/dev/udp/127.0.0.1/9'");
-        await settle();
-      }
-      for (const it of [a, b]) test.expect(await listed(it)).toContain('counter packets 2 ');
-    },
-  );
+  it('counts, and a renewal keeps its count', async (test) => {
+    const rule =
+      'chain c { type filter hook output priority 0; udp dport 9 update @s { ip daddr counter }; };';
+    const script = load('', `${PLAIN} flags dynamic; timeout 1h;`, rule);
+    const { a, b, settle } = await siteWith(test, script);
+    for (const it of [a, b, a, b]) {
+      await it.sh("sleep 0.6; bash -c 'echo >/dev/udp/127.0.0.1/9'");
+      await settle();
+    }
+    for (const it of [a, b]) test.expect(await listed(it)).toContain('counter packets 2 ');
+  });
 });
 
 it('a copy has the timeout of its original, also if its clock is behind by too little to be corrected', async (test) => {

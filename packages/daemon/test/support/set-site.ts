@@ -51,7 +51,6 @@ class SetHost {
       );
       this.engine.onMessage({ kind: 'names', names: site.names });
     });
-    this.engine.onMessage({ kind: 'level', featureLevel: site.featureLevel });
     this.engine.onMessage({ kind: 'clock', offsetMs: 1e12 });
     this.#shareTable();
   }
@@ -104,9 +103,9 @@ class SetHost {
 }
 
 /** Two firewalls with a log in memory. @param script creates the sets on each */
-export async function setSite({ onTestFinished }, names, script, featureLevel = 5) {
+export async function setSite({ onTestFinished }, names, script) {
   const site = {
-    ...{ names, featureLevel, table: new SetTable(), index: 0 },
+    ...{ names, table: new SetTable(), index: 0 },
     commit(batch) {
       const applied = {
         kind: 'applied',

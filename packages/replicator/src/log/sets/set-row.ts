@@ -127,12 +127,3 @@ export function decodeRows({ buffer, byteOffset, length }: Uint8Array): Map<stri
   }
   return rows;
 }
-
-/** The operations for a cluster with members of feature level 4. Their reloads delete elements of any source but run time. */
-export function asRunTime(rows: ReadonlyMap<string, SetRow>): ReadonlyMap<string, SetRow> {
-  return new Map(
-    [...rows]
-      .filter(([, it]) => it.tag !== Operation.declare)
-      .map(([key, it]) => [key, rowOf(it, it.tag)]),
-  );
-}
