@@ -11,6 +11,8 @@ export interface OwnPart extends ListedTable {
   readonly foreignChains: readonly string[];
 }
 
+/** Also those of ip6tables, arptables and ebtables. */
+const tableOfIptables = /^(ip6?|arp|bridge) (filter|nat|mangle|raw|security|broute)$/;
 const chainOfIptables = /^chain (INPUT|FORWARD|OUTPUT|PREROUTING|POSTROUTING|BROUTING)$/;
 const shownChainsMax = 8;
 
@@ -48,6 +50,7 @@ export function replacedPartOf(table: ListedTable, owned: Owned, outline: Outlin
   const earlier = owned[name] ?? [];
   // Programs add their rules to the built-in chains of iptables, whoever has created those.
   const mayHaveForeignRules = (object: string): boolean =>
+    tableOfIptables.test(name) &&
     chainOfIptables.test(object) &&
     (isOfIptables || (!earlier.includes(object) && hasRules(table, object)));
   const objects = [...earlier, ...(outline.tables.get(name)?.objects ?? [])].filter(
