@@ -20,7 +20,7 @@ TESTS=(
   dpkg-deb=dpkg adduser=adduser rpmbuild=rpm rpmlint=rpmlint secilc=secilc systemd-nspawn=systemd-container
   arping=iputils-arping
 )
-BENCH=(wrk=wrk nginx=nginx-light)
+BENCH=(iperf3=iperf3 wrk=wrk nginx=nginx-light)
 PATH="$PATH:/usr/sbin:/sbin"
 
 check_node

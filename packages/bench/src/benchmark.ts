@@ -1,5 +1,5 @@
-/** `raftwall` has the mode `async`, `gather` adds `capture.gatherMs: 10`, `release` is the last release, `conntrackd` has DisableExternalCache, `cache` is conntrackd with its external cache, and `relay` is the floor. */
-export type Side = 'raftwall' | 'gather' | 'sync' | 'release' | 'conntrackd' | 'cache' | 'relay';
+/** `raftwall` has the mode `async`, `gather` adds `capture.gatherMs: 10`, `release` is the last release, `conntrackd` has DisableExternalCache, `cache` is conntrackd with its external cache, and `none` has no daemon. */
+export type Side = 'raftwall' | 'gather' | 'sync' | 'release' | 'conntrackd' | 'cache' | 'none';
 
 /** The figures of one run, by the keys of the rows. */
 export type Sample = Record<string, number>;

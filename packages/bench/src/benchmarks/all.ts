@@ -5,12 +5,10 @@ import { commands } from './commands.ts';
 import { connect, crash } from './connect.ts';
 import { cpu } from './cpu.ts';
 import { delay } from './delay.ts';
-import { down } from './down.ts';
-import { forwarding, forwardingBesideCommands } from './forwarding.ts';
+import { forwarding, forwardingBesideCommands, forwardingWithFastFailover } from './forwarding.ts';
 import { idle } from './idle.ts';
 import { large } from './large.ts';
 import { lone } from './lone.ts';
-import { oneSource } from './one-source.ts';
 import { mix, packets } from './packets.ts';
 import { paths } from './paths.ts';
 import { pause } from './pause.ts';
@@ -20,7 +18,6 @@ import { restore } from './restore.ts';
 import { routed } from './routed.ts';
 import { rules } from './rules.ts';
 import { sets } from './sets.ts';
-import { start } from './start.ts';
 import { steering } from './steering.ts';
 import { takeover } from './takeover.ts';
 import { transfer } from './transfer.ts';
@@ -36,20 +33,18 @@ export const benchmarks: readonly Benchmark[] = [
   delay,
   rate,
   burst,
-  oneSource,
   wrk,
   connect,
-  down,
   pause,
   large,
   lone,
-  start,
 ];
 
 /** They only print their figures. */
 export const unpublished: readonly Benchmark[] = [
   forwarding,
   forwardingBesideCommands,
+  forwardingWithFastFailover,
   cpu,
   crash,
   takeover,

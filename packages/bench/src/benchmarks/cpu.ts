@@ -26,7 +26,8 @@ the other sides.`,
     ]),
     { key: 'reached@20000', title: 'flows/s reached, of 20,000' },
   ],
-  sides: ['raftwall', 'conntrackd', 'cache', 'relay'],
+  sides: ['raftwall', 'conntrackd', 'cache'],
+  optionalSides: ['release'],
   settings: ['rate', 'seconds', 'warm-up'],
   measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
 };
@@ -35,7 +36,7 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> 
   const chosen = options.rate === undefined ? rates : [options.rate];
   // conntrackd has no periodic work and compiles nothing.
   const seconds = options.seconds ?? (isRaftwall(side) ? 10 : 3);
-  if (isRaftwall(side) || side === 'relay') await churn(lab, 10_000, options['warm-up'] ?? 5);
+  if (isRaftwall(side)) await churn(lab, 10_000, options['warm-up'] ?? 5);
   await drain(lab);
   const sample: Sample = {};
   for (const rate of chosen) {

@@ -34,10 +34,10 @@ function load(traffic: FlowTraffic, rate: number, ms: number): Promise<unknown> 
 }
 
 /** One round, from the MASTER to the first standby. @returns the figures `NAMEP50` and `NAMEP99` */
-export async function delayRound(
+async function delayRound(
   name: string,
   lab: Lab,
-  rate: number = defaultRate,
+  rate: number,
   { active, traffic }: Pick<Lab, 'active' | 'traffic'> = lab,
 ): Promise<Sample> {
   const paths = {

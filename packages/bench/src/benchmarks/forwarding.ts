@@ -1,34 +1,39 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Benchmark, isRaftwall, type Options, type Sample, type Side } from '../benchmark.ts';
 import { commandGroups } from '../lab/command-groups.ts';
-import { fill } from '../lab/flows.ts';
+import { churn, fill } from '../lab/flows.ts';
 import { Lab } from '../lab/lab.ts';
 import { Operator } from '../lab/operator.ts';
 import { type PingResult, Pings, pingIntervalMs, pingRules } from '../lab/pings.ts';
+import { gigabitsPerSecond, startThroughputServer } from '../lab/throughput.ts';
 import { figure } from '../report/page.ts';
 
-const sizes = [0, 100, 20_000, 200_000, 1_000_000];
-const defaultSeconds = 180;
-const settleMs = 5_000;
+const sizes = [100, 200_000];
+const defaultSeconds = 15;
+const settleMs = 3_000;
+const throughput = { seconds: 3, flowsPerSecond: 1_000 };
 /** Its pair shares one core here. */
 const conntrackdFlowsPerSecond = 8_000;
 const commandFlows = 200_000;
 const saveMs = 15_000;
+const fast = { flows: 1_000_000, seconds: 600, resyncs: 6 };
 const pair = { firewalls: 2, rules: { extra: pingRules } };
 
 export const forwarding: Benchmark = {
   name: 'forwarding',
-  title: 'Delay of forwarded packets',
+  title: 'Forwarded packets',
   method: `Every side is a pair with idle flows. Both daemons share one core with the receive queue of the firewall's inner port.
-A ping passes every ${pingIntervalMs} ms from the other core, for ${defaultSeconds} s with each number of flows.`,
+A ping passes every ${pingIntervalMs} ms from the other core, for ${defaultSeconds} s with each number of flows. raftwall then does a full resync, during which the pings count too.
+Last, iperf3 sends one TCP stream for ${throughput.seconds} s, beside ${figure(throughput.flowsPerSecond)} new flows a second through ctnetlink.`,
   rows: [
     ...sizes.map((flows) => ({
       key: `longest@${flows}`,
       title: `${figure(flows)} flows: longest round trip, ms`,
     })),
     { key: 'lost', title: 'lost pings, all runs', isTotal: true },
+    { key: 'throughput', title: 'throughput, Gbit/s' },
   ],
-  sides: ['raftwall', 'conntrackd'],
+  sides: ['raftwall', 'conntrackd', 'none'],
   optionalSides: ['release'],
   settings: ['flows', 'seconds'],
   flows: sizes.at(-1)!,
@@ -55,24 +60,71 @@ Before the commands that delete flows, the standby stops for ${saveMs / 1_000} s
   },
 };
 
+export const forwardingWithFastFailover: Benchmark = {
+  name: 'forwarding-fast',
+  title: 'Forwarded packets with fast failover',
+  method: `The pings of \`forwarding\` pass a pair with \`vrrp.fastFailover\` and ${figure(fast.flows)} flows, for ${fast.seconds} s. Both firewalls do ${fast.resyncs} full resyncs meanwhile.`,
+  rows: [
+    { key: 'moves', title: 'moves of the VIPs', isTotal: true },
+    { key: 'longest', title: 'longest round trip, ms' },
+    { key: 'lost', title: 'lost pings', isTotal: true },
+  ],
+  sides: ['raftwall'],
+  optionalSides: ['release'],
+  settings: ['flows', 'seconds'],
+  runs: 1,
+  flows: fast.flows,
+  measure: (side, options) => {
+    const cluster = { ...pair, fastFailover: true };
+    return Lab.use(side, { ...options, cluster }, (lab) => measureFast(lab, options));
+  },
+};
+
 async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> {
   const { flows: only, seconds = defaultSeconds } = options;
   const sample: Sample = { lost: 0 };
   if (isRaftwall(side)) await lab.active.raftwall.command(['flows', 'limit', '9000000']);
   const pings = await Pings.start(lab);
   for (const flows of only === undefined ? sizes : [only]) {
-    await fill(lab, flows, isRaftwall(side) ? undefined : conntrackdFlowsPerSecond);
+    await fill(lab, flows, side === 'conntrackd' ? conntrackdFlowsPerSecond : undefined);
     await sleep(settleMs);
-    const { value, activeUs, standbyUs } = await lab.observe(`forwarding-${flows}`, () =>
-      pings.during(() => sleep(1_000 * seconds)),
-    );
-    sample[`longest@${flows}`] = value.longestMs;
-    sample[`active@${flows}`] = activeUs / seconds / 10_000;
-    sample[`standby@${flows}`] = standbyUs / seconds / 10_000;
-    sample['lost']! += value.lost;
+    const { longestMs, lost } = await pings.during(async () => {
+      const cpu = await lab.observe(`forwarding-${flows}`, () => sleep(1_000 * seconds));
+      if (!isRaftwall(side)) return;
+      sample[`active@${flows}`] = cpu.activeUs / seconds / 10_000;
+      sample[`standby@${flows}`] = cpu.standbyUs / seconds / 10_000;
+      await lab.active.raftwall.command(['-R']);
+    });
+    sample[`longest@${flows}`] = longestMs;
+    sample['lost']! += lost;
   }
+  await startThroughputServer(lab);
+  [sample['throughput']] = await Promise.all([
+    gigabitsPerSecond(lab, throughput.seconds),
+    churn(lab, throughput.flowsPerSecond, throughput.seconds),
+  ]);
   lab.assertNoFailover();
   return sample;
+}
+
+async function measureFast(lab: Lab, options: Options): Promise<Sample> {
+  const { flows = fast.flows, seconds = fast.seconds } = options;
+  const { firewalls } = lab.cluster;
+  await lab.active.raftwall.command(['flows', 'limit', String(2 * flows)]);
+  await fill(lab, flows);
+  const pings = await Pings.start(lab);
+  let moves = 0;
+  lab.standbys[0]!.on('virtualAddress', (has) => {
+    if (has) moves += 1;
+  });
+  const { longestMs, lost } = await pings.during(async () => {
+    for (let resync = 0; resync < fast.resyncs; resync += 1) {
+      const pause = sleep((1_000 * seconds) / fast.resyncs);
+      for (const { raftwall } of firewalls) await raftwall.command(['-R']);
+      await pause;
+    }
+  });
+  return { moves, longest: longestMs, lost };
 }
 
 async function measureCommands(lab: Lab, options: Options): Promise<Sample> {

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Firewall, waitFor } from '@raftwall/lab';
 import { type Benchmark, isRaftwall, type Row, type Sample, type Side } from '../benchmark.ts';
 import { type Lab, type LabOptions, namespaceOf } from '../lab/lab.ts';
@@ -10,6 +11,8 @@ import { figure } from '../report/page.ts';
 type Send = (loads: readonly PacketLoad[], seconds: number) => Promise<number>;
 
 const rates = [500, 5_000];
+const small = { rate: 50, seconds: 15 };
+const lasting = { rate: 5_000, seconds: 4, commitMs: 1_500 };
 const rowsOf = (rate: number): Row[] => [
   { key: `active@${rate}`, title: `${figure(rate)} flows/s: active node, µs per flow` },
   { key: `standby@${rate}`, title: `${figure(rate)} flows/s: standby, µs per flow` },
@@ -24,12 +27,17 @@ const settings = ['rate', 'seconds', 'warm-up'] as const;
 export const packets: Benchmark = {
   name: 'packets',
   title: 'CPU per short connection',
-  method: `TCP connections of 80 ms begin at random times, and their packets pass SNAT. TIME_WAIT lasts a second.
-Each rate runs for 8 s after 6 s of warm-up, and for 2 s with conntrackd. The source has real-time priority above all daemons.`,
+  method: `Every side is a pair. TCP connections of 80 ms begin at random times, and their packets pass SNAT. TIME_WAIT lasts a second.
+After 6 s of warm-up, the lowest rate runs for ${small.seconds} s and the others for 8 s. With conntrackd, each runs for 2 s. Last, connections that stay open begin for ${lasting.seconds} s.
+The source has real-time priority above all daemons.`,
   rows: [
+    { key: 'smallActive', title: `${small.rate} flows/s: active node, % of a core` },
+    { key: 'smallPair', title: `${small.rate} flows/s: both nodes, % of a core` },
     ...rates.flatMap(rowsOf),
     { key: 'reached@5000', title: '5,000 flows/s: rate that the source reached' },
-    ...rates.flatMap(rowsOf).map(gathered),
+    { key: 'lastingActive', title: '5,000 lasting flows/s: active node, µs per flow' },
+    { key: 'lastingStandby', title: '5,000 lasting flows/s: standby, µs per flow' },
+    ...rowsOf(rates[0]!).map(gathered),
   ],
   sides: ['raftwall', 'release', 'gather', 'conntrackd', 'cache'],
   showsRelease: true,
@@ -37,7 +45,7 @@ Each rate runs for 8 s after 6 s of warm-up, and for 2 s with conntrackd. The so
   measure: (side, options) =>
     withPackets(
       side,
-      { ...options, cluster: { sysctls: shortTimeWait } },
+      { ...options, cluster: { firewalls: 2, sysctls: shortTimeWait } },
       async (lab, send, source) => {
         preferSource(source, lab, side);
         const { rate, seconds = isRaftwall(side) ? 8 : 2 } = options;
@@ -60,9 +68,14 @@ Each rate runs for 8 s after 6 s of warm-up, and for 2 s with conntrackd. The so
           return flows;
         };
         if (isRaftwall(side)) await sendAll(5_000, options['warm-up'] ?? 6);
-        for (const it of rate === undefined ? rates : [rate])
-          Object.assign(sample, await cpuOf(lab, it, () => sendAll(it, seconds)));
-        return sample;
+        const measure = async (perSecond: number): Promise<Sample> =>
+          Object.assign(sample, await cpuOf(lab, perSecond, () => sendAll(perSecond, seconds)));
+        if (rate !== undefined || side === 'gather') return await measure(rate ?? rates[0]!);
+
+        const smallSeconds = options.seconds ?? (isRaftwall(side) ? small.seconds : seconds);
+        Object.assign(sample, await smallSiteCpu(lab, send, smallSeconds));
+        for (const it of rates) await measure(it);
+        return { ...sample, ...(await lastingCpu(lab, send)) };
       },
     ),
 };
@@ -97,6 +110,28 @@ They include resyncs and the first large checkpoint. Each firewall has its own e
       return samples;
     }),
 };
+
+async function smallSiteCpu(lab: Lab, send: Send, seconds: number): Promise<Sample> {
+  const loads: PacketLoad[] = [{ kind: 'short', perSecond: small.rate }];
+  // By then the work that the warm-up has left is done.
+  await send(loads, 3);
+  const { activeUs, standbyUs } = await lab.observe('small', () => send(loads, seconds));
+  const percentOfCore = (us: number): number => us / seconds / 10_000;
+  return { smallActive: percentOfCore(activeUs), smallPair: percentOfCore(activeUs + standbyUs) };
+}
+
+async function lastingCpu(lab: Lab, send: Send): Promise<Sample> {
+  const {
+    value: flows,
+    activeUs,
+    standbyUs,
+  } = await lab.observe('lasting', async () => {
+    const sent = await send([{ kind: 'session', perSecond: lasting.rate }], lasting.seconds);
+    await sleep(lasting.commitMs);
+    return sent;
+  });
+  return { lastingActive: activeUs / flows, lastingStandby: standbyUs / flows };
+}
 
 async function cpuOf(lab: Lab, rate: number, work: () => Promise<number>): Promise<Sample> {
   const {

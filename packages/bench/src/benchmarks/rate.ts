@@ -17,7 +17,7 @@ A step counts with the rate that the load reached, if a dump of each standby ${g
 The rate rises until the cores are full or flows are missing. The daemons can slow this load down, unlike that of the next section. The load takes its share of the cores, which narrows the ratio.`,
   rows: [{ key: 'warm', title: 'sustained, flows/s' }],
   sides: ['raftwall', 'conntrackd', 'cache'],
-  optionalSides: ['gather', 'release', 'relay'],
+  optionalSides: ['gather', 'release'],
   settings: ['rate', 'seconds'],
   flows: 200_000,
   measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
@@ -25,7 +25,7 @@ The rate rises until the cores are full or flows are missing. The daemons can sl
 
 async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> {
   const { seconds = stepSeconds } = options;
-  if (isRaftwall(side) || side === 'relay') await churn(lab, 10_000, 4);
+  if (isRaftwall(side)) await churn(lab, 10_000, 4);
   if (options.rate !== undefined) return { warm: kept(await step(lab, options.rate, seconds)) };
   // The first offer is best a little too high: then one step is enough.
   const search = new RateSearch(side === 'cache' ? 45_000 : 30_000);

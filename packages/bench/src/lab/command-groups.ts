@@ -14,6 +14,7 @@ export const commandGroups: Readonly<
   mark,
   offline,
   move,
+  sets,
   delete: deleteFlows,
 };
 
@@ -85,6 +86,32 @@ async function move(operator: Operator, { cluster, active, standbys }: Lab): Pro
   await operator.run('drain', 'undrain');
   await moveBack();
   await operator.run('drill');
+}
+
+/** All firewalls have three sets of 50,000 elements, which are then replicated. */
+async function sets(operator: Operator, { cluster, active }: Lab): Promise<void> {
+  const addresses = Array.from({ length: 50_000 }, (_, at) => `100.64.${at >> 8}.${at & 0xff}`);
+  const ranges = addresses.map((it) => `${it.replace('100.64', '11')}.0/25`);
+  const table = `table inet large {
+    set hosts { type ipv4_addr; elements = { ${addresses.join()} }; }
+    set ranges { type ipv4_addr; flags interval; elements = { ${ranges.join()} }; }
+  }`;
+  const ipset = ['create large hash:ip', ...addresses.map((it) => `add large ${it}`), ''];
+  const [rules, settings] = [
+    join(cluster.directory, 'sets.nft'),
+    join(cluster.directory, 'sets.yaml'),
+  ];
+  writeFileSync(rules, `${table}\n`);
+  for (const { namespace } of cluster.firewalls) {
+    await namespace.exec('nft', ['-f', rules]);
+    await namespace.exec('ipset', ['-exist', 'restore'], { input: ipset.join('\n') });
+  }
+  writeFileSync(
+    settings,
+    'sets: [{ nft: inet large hosts }, { nft: inet large ranges }, { ipset: large }]\n',
+  );
+  await operator.run(`config apply --yes ${settings}`, 'verify --json');
+  await active.raftwall.command(['config', 'rollback', '--yes']);
 }
 
 async function deleteFlows(operator: Operator): Promise<void> {

@@ -16,7 +16,6 @@ import { FlowTraffic } from '../load/flow-traffic.ts';
 import { cpuUsOfChildren, cpuUsWithChildren } from '../load/process-cpu.ts';
 import { threadCpuUs, threadsText } from '../load/thread-cpu.ts';
 import { mean } from '../report/statistics.ts';
-import { startBareRelay } from './bare-relay.ts';
 import { ConntrackdDaemon } from './conntrackd-daemon.ts';
 import { launcherEnvironment, profileRequest } from './launcher.ts';
 import { release } from './release.ts';
@@ -50,7 +49,6 @@ export class Lab {
   readonly #side: Side;
   readonly #options: LabOptions;
   readonly #conntrackds = new Map<Firewall, ConntrackdDaemon>();
-  #relays = new Map<Firewall, { readonly pid: number }>();
   #traffic: FlowTraffic | null = null;
 
   private constructor(cluster: Cluster, side: Side, options: LabOptions) {
@@ -74,8 +72,7 @@ export class Lab {
     };
     const cluster = await Cluster.create({
       sysctls: { 'net.netfilter.nf_conntrack_events': 1 },
-      ...(isRaftwall(side) ? ours : { replication: false }),
-      ...(side === 'conntrackd' || side === 'cache' ? { firewalls: 2 } : { tls: true }),
+      ...(isRaftwall(side) ? { ...ours, tls: true } : { replication: false, firewalls: 2 }),
       ...options.cluster,
     });
     return cluster.use(async () => {
@@ -96,9 +93,8 @@ export class Lab {
 
   /** Of the daemons that have power, in the order of their firewalls. */
   get pids(): number[] {
-    return this.#powered.map(
-      (it) => (this.#conntrackds.get(it) ?? this.#relays.get(it) ?? it.raftwall).pid,
-    );
+    if (this.#side === 'none') return [];
+    return this.#powered.map((it) => (this.#conntrackds.get(it) ?? it.raftwall).pid);
   }
 
   /** The CPU that keepalived's liveness script has used so far, as the mean of the firewalls. conntrackd has no such script. */
@@ -147,13 +143,13 @@ export class Lab {
     }
   }
 
-  /** The replied flows of {@link traffic} on each standby, in its kernel or its external cache. */
+  /** The replied flows of {@link traffic} on each standby, in its kernel or its external cache. Without a daemon there is no standby. */
   replicated(): Promise<FlowSet[]> {
     const read = async (standby: Firewall): Promise<FlowSet> =>
       this.#side === 'cache'
         ? parseCache(await this.conntrackdOf(standby).command(['-e', 'ct']))
         : repliedFlows(namespaceOf(standby));
-    return Promise.all(this.standbys.map(read));
+    return Promise.all(this.#side === 'none' ? [] : this.standbys.map(read));
   }
 
   /** A further firewall with this side's raftwalld, which is not started. */
@@ -195,8 +191,7 @@ export class Lab {
   }
 
   async #startOther(): Promise<void> {
-    if (this.#side === 'relay') this.#relays = await startBareRelay(this.cluster);
-    else await this.#startConntrackd();
+    if (this.#side !== 'none') await this.#startConntrackd();
     if (this.#options.needsVips) await this.cluster.start();
   }
 

@@ -90,31 +90,6 @@ export function fillFlow(number: number, into: ConntrackEntry): void {
   if (into.protocol === Protocol.tcp) into.attributes |= ConntrackAttribute.tcp;
 }
 
-/** An answered UDP flow to a server of its own, with SNAT to a scattered port. */
-export function fillRandomNatFlow(
-  number: number,
-  hasOneSource: boolean,
-  into: ConntrackEntry,
-): void {
-  const source = hasOneSource ? 0 : number;
-  const block = Math.floor(source / portsPerSource);
-  const port = portMin + (source % portsPerSource);
-  const natPort = 1_024 + ((Math.imul(number + 1, 0x9e3779b1) >>> 0) % 64_512);
-  const server = [198, 18 + ((number >>> 16) & 1), (number >>> 8) & 0xff, number & 0xff];
-  const service = serviceMin + (number >>> 17);
-  into.protocol = Protocol.udp;
-  into.originalSource.set([...network, block >>> 8, block & 0xff]);
-  into.originalDestination.set(server);
-  into.originalL4 = ((port << 16) | service) >>> 0;
-  into.replySource.set(server);
-  into.replyDestination.set(translated);
-  into.replyL4 = ((service << 16) | natPort) >>> 0;
-  into.status = answered;
-  into.timeoutSeconds = timeoutSeconds;
-  into.attributes =
-    ConntrackAttribute.reply | ConntrackAttribute.status | ConntrackAttribute.timeout;
-}
-
 /** The number of the flow with this original tuple; -1 if it is none of the load's. */
 export function flowNumber(source: ArrayLike<number>, sourcePort: number): number {
   if (source[0] !== network[0] || source[1] !== network[1]) return -1;

@@ -32,6 +32,7 @@ const introduction = `- raftwall runs on three firewalls unless a pair is named,
 const columns: readonly (readonly [Side, string])[] = [
   ['conntrackd', 'conntrackd'],
   ['cache', 'external cache'],
+  ['none', 'no daemon'],
 ];
 
 /** The page names its commit and machine once. A section that was measured otherwise names its own. */

@@ -5,8 +5,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Row } from '../../src/benchmark.ts';
 import { benchmarks } from '../../src/benchmarks/all.ts';
 import { cpu } from '../../src/benchmarks/cpu.ts';
+import { lone } from '../../src/benchmarks/lone.ts';
 import { packets } from '../../src/benchmarks/packets.ts';
-import { start } from '../../src/benchmarks/start.ts';
 import { withHeadlines } from '../../src/report/headline.ts';
 import { commitOf } from '../../src/report/machine.ts';
 import { pageOf, tableOf } from '../../src/report/page.ts';
@@ -35,10 +35,10 @@ describe('a row', () => {
 
   it("has the release's median, and the median ratio of the pairs", () => {
     const samples = {
-      raftwall: [{ up: 1 }, { up: 2 }, { up: 9 }],
-      release: [{ up: 2 }, { up: 8 }, { up: 10 }],
+      raftwall: [{ interval: 1 }, { interval: 2 }, { interval: 9 }],
+      release: [{ interval: 2 }, { interval: 8 }, { interval: 10 }],
     };
-    const table = tableOf(start, samples, '0.4.0');
+    const table = tableOf(lone, samples, '0.4.0');
     expect(table).toContain('| raftwall | 0.4.0 | ratio |');
     expect(table).toContain('| 2 (1 to 9) | 8 | 0.5 |');
   });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Benchmark, Sample, Side } from '../../src/benchmark.ts';
 import { cpu } from '../../src/benchmarks/cpu.ts';
-import { down } from '../../src/benchmarks/down.ts';
+import { large } from '../../src/benchmarks/large.ts';
 import { parseWrk } from '../../src/benchmarks/wrk.ts';
 import { arrivals } from '../../src/load/packet-plan.ts';
 import { RateSearch, type RateStep } from '../../src/load/rate-search.ts';
@@ -17,10 +17,10 @@ describe('options', () => {
   });
 
   it('choose cases, and an optional side only by name', () => {
-    expect(parseOptions(down, [])).toMatchObject({ sides: ['sync'], cases: down.cases });
-    expect(parseOptions(down, ['--side=release', '--case=pair'])).toMatchObject({
+    expect(parseOptions(large, [])).toMatchObject({ sides: ['raftwall'], cases: large.cases });
+    expect(parseOptions(large, ['--side=release', '--case=join'])).toMatchObject({
       sides: ['release'],
-      cases: ['pair'],
+      cases: ['join'],
     });
   });
 
@@ -39,7 +39,7 @@ it('sides take turns, unless one call returns all runs', async () => {
     return side === 'cache' ? [{}, {}] : {};
   };
   await runInTurns({ ...cpu, measure }, parseOptions(cpu, ['--runs=2']));
-  expect(order.join(' ')).toBe('raftwall conntrackd cache relay conntrackd relay raftwall');
+  expect(order.join(' ')).toBe('raftwall conntrackd cache conntrackd raftwall');
 });
 
 it('runs have the rate that was found, unless one is given', async () => {
