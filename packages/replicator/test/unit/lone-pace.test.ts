@@ -32,3 +32,10 @@ it('a lone firewall sweeps its records rarely, and at once when a peer is back',
   await clock.advance(1);
   expect(sweep).toHaveBeenCalledTimes(3);
 });
+
+it.each(['sync', 'delayed'])('no event waits if a flow can have the mode %s', async (mode) => {
+  const { fw1 } = await pair(mode);
+  fw1.kernel.relax = vi.fn();
+  fw1.loop.onMessage({ kind: 'settings', settings: { ...fw1.settings, commitsRarely: true } });
+  expect(fw1.kernel.relax).toHaveBeenLastCalledWith('none');
+});

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { rareWindowMs } from '../../src/options.ts';
 import { onQuietSite } from '../support/simulated-site.ts';
 
-/** 200 ms as a young connection, up to 100 ms until a sweep, and the commit's round trips. */
-const delayMsMax = rareWindowMs + 400;
+/** 200 ms as a young connection, and up to 100 ms until a sweep. */
+const delayMsMax = rareWindowMs + 300;
 
 it.each([1, 2, 3])(
   'a new flow waits for one rare commit, however its events are gathered: %i',

@@ -74,10 +74,13 @@ it('routine events reach the main thread a few times a second', async () => {
 });
 
 it.each([
-  ["a program's delete", ({ kernel }) => kernel.deletedBy(77, flowOf())],
+  ["a program's delete", ({ kernel }) => kernel.deletedBy(77, flowOf({ timeoutSeconds: 0 }))],
   ['a delete with time left', ({ kernel }) => kernel.cutShort(flowOf())],
 ])('%s is no routine event', async (_, act) => {
   const { clock, fw1 } = await established();
+  // The first event after a silence never waits.
+  fw1.kernel.born(flowOf({ sport: 100, state: SYN_SENT, status: Status.confirmed }));
+  await clock.advance(1);
   act(fw1);
   await clock.advance(25);
   expect(eventsOf(fw1).at(-1).kind).toBe(DataEvent.destroy);
