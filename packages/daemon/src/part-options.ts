@@ -141,6 +141,7 @@ export function kernelOptions(config: DaemonConfig): NetlinkKernelOptions {
   const protocols = replicatedProtocols(filter);
   const { default: mode, rules } = replicationOptions(config);
   return {
+    isReadOnly: !apply,
     // Who only watches leaves the check of windows as it is.
     tcpWindowTracking: apply ? tcpWindowTracking : 'strict',
     eventBufferBytes,

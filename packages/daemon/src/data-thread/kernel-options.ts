@@ -3,6 +3,8 @@ import type { FilterPrefix, Pace } from '@raftwall/netlink';
 export interface NetlinkKernelOptions {
   /** Path of a network namespace such as `/run/netns/blue`; the process's own when absent. */
   readonly namespace?: string;
+  /** In a trial, a dump must add no entries. */
+  readonly isReadOnly?: boolean;
   readonly tcpWindowTracking: 'liberal' | 'strict';
   /** Receive buffer for events. */
   readonly eventBufferBytes: number;
@@ -23,8 +25,8 @@ export type EventFilter = Pick<
 >;
 
 export interface ThreadKernelOptions extends NetlinkKernelOptions {
-  /** The port id of the main thread's tracking probe, whose deletes cause no events. */
-  readonly probePortId: number;
+  /** Of the main thread's sockets, whose writes cause no events. */
+  readonly hostPortIds: readonly number[];
   /** The replicator's `syntheticDestination`. An import would load that whole package into the thread. */
   readonly passDestination: Uint8Array;
 }

@@ -145,7 +145,7 @@ export class ThreadKernel {
         ...placeOf(options),
         inline: true,
         prefersTcp: true,
-        ignorePortIds: [this.#commands.portId, options.probePortId],
+        ignorePortIds: [this.#commands.portId, ...options.hostPortIds],
         passDestination: options.passDestination,
         protocols: options.protocols,
         receiveBufferBytes: options.eventBufferBytes,

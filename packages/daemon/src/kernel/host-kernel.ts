@@ -57,7 +57,7 @@ export class HostKernel {
       onMalformed: () => this.onMalformed(),
       metrics: null,
     });
-    this.#smallTable = new SmallTable(place);
+    this.#smallTable = new SmallTable({ ...place, isReadOnly: options.isReadOnly === true });
     this.#probes = new HookProbes(place, this.#commands);
   }
 
@@ -65,7 +65,7 @@ export class HostKernel {
   get threadOptions(): ThreadKernelOptions {
     return {
       ...this.#options,
-      probePortId: this.#commands.portId,
+      hostPortIds: [this.#commands.portId, this.#smallTable.portId],
       passDestination: syntheticDestination,
     };
   }
@@ -130,9 +130,12 @@ export class HostKernel {
 
   #read(onPage: (page: EntryPage) => void, rest?: Rest): Promise<{ interrupted: boolean }> {
     return this.#dumps.take(async () => {
-      const entries = await this.#smallTable.read();
-      if (entries === null)
-        return await this.#dumper.dump({}, (page) => onPage(this.#smallTable.noting(page)), rest);
+      const table = this.#smallTable;
+      const entries = await table.read();
+      if (entries === null) {
+        const onDumped = (page: EntryPage): void => onPage(table.noting(page));
+        return await table.padded(() => this.#dumper.dump({}, onDumped, rest));
+      }
       onPage(entries);
       return { interrupted: false };
     });

@@ -1,6 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { Dumper } from '@raftwall/netlink';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -50,8 +51,13 @@ describe('NetlinkKernel', () => {
     namespace = `rwd${randomBytes(3).toString('hex')}`;
     ip('netns', 'add', namespace);
     ip('-n', namespace, 'link', 'set', 'lo', 'up');
+    await open({});
+  });
+
+  async function open(options) {
     kernel = new NetlinkKernel(
       {
+        ...options,
         namespace: `/run/netns/${namespace}`,
         tcpWindowTracking: 'liberal',
         eventBufferBytes: 1_000_000,
@@ -75,7 +81,7 @@ describe('NetlinkKernel', () => {
       onMalformed: () => undefined,
       onOverrun: () => undefined,
     });
-  });
+  }
 
   afterEach(async () => {
     await kernel.close();
@@ -124,6 +130,30 @@ describe('NetlinkKernel', () => {
     await kernel.execute(batch);
     expect(await count()).toBe(101);
     expect(walks).toHaveBeenCalledTimes(1);
+  });
+
+  it.each([
+    { isReadOnly: false, isPadded: true },
+    { isReadOnly: true, isPadded: false },
+  ])('pads a nearly empty table for its dump, unseen by readers: %o', async (given) => {
+    ip('netns', 'exec', namespace, 'sysctl', '-w', 'net.netfilter.nf_conntrack_events=0');
+    await fill(kernel, 3);
+    await kernel.close();
+    await open({ isReadOnly: given.isReadOnly });
+    const walks = vi.spyOn(Dumper.prototype, 'dump');
+    onTestFinished(() => walks.mockRestore());
+    for (let dumps = 0; dumps < 2; dumps += 1) {
+      const ports = [];
+      await kernel.scan((entry) => ports.push(entry.originalL4 & 0xffff));
+      expect(ports).toEqual([22, 22, 22]);
+      expect(kernel.count()).toBe(3);
+    }
+    expect(walks).toHaveBeenCalledTimes(1);
+    const { entries } = await walks.mock.results[0].value;
+    const buckets = Number(readFileSync('/proc/sys/net/netfilter/nf_conntrack_buckets', 'utf8'));
+    expect(entries).toBe(given.isPadded ? Math.min(1_000, Math.floor(buckets / 1_000)) : 3);
+    await kernel.caughtUp();
+    expect(events).toEqual([]);
   });
 
   it('V3 liveness: a look at the hooks does not hold the loop while another program flushes the table', {

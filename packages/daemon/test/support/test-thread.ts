@@ -17,7 +17,7 @@ export function kernelIn(namespace: string): ThreadKernelOptions {
     protocols: [],
     ignorePrefixes: [],
     zones: [],
-    probePortId: 1,
+    hostPortIds: [1],
     passDestination: syntheticDestination,
   };
 }

@@ -8,6 +8,7 @@ import { DatagramRing } from '../reading/datagram-ring.ts';
 import { receiveNow } from '../reading/receive-loop.ts';
 import { NETLINK_NETFILTER } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
+import { isPadding, Padding } from './padding.ts';
 import { ConntrackSysctls } from './sysctl.ts';
 
 /** In a larger table, the kernel soon finds the entries for a page of a dump. */
@@ -17,17 +18,29 @@ const eventBufferBytes = 2 * 1024 * 1024;
 const eventBytesMax = 2_048;
 /** A look-up removes an expired entry, and a packet may add one. The next attempt knows that. */
 const attemptsMax = 3;
+/** With an entry in so many buckets, the kernel fills a page of a dump in about a millisecond. */
+const bucketsPerEntry = 1_000;
+/** Of `nf_conntrack_max`. A full table would evict real entries for the padding. */
+const paddedShareMax = 1 / 4;
 
 export type EntryPage = Pick<ConntrackCursor, 'entry' | 'next'>;
+
+interface SmallTableOptions {
+  readonly namespace?: string;
+  /** Write no padding. */
+  readonly isReadOnly?: boolean;
+}
 
 /**
  * Reads a small table by look-ups. The kernel forwards no packet on its core while it searches the buckets for a page of a dump,
  * and with few entries that search covers most of the buckets.
  *
  * The keys come from the last dump and from the events of new entries. Those wait in a socket until they are needed.
+ * Only a dump finds an entry whose key is unknown, as after a start. The table is padded for that dump.
  */
 export class SmallTable {
   readonly #namespace: string | undefined;
+  readonly #isReadOnly: boolean;
   readonly #sysctls: ConntrackSysctls;
   readonly #commands: CommandSocket;
   readonly #batch = new CommandBatch();
@@ -38,18 +51,24 @@ export class SmallTable {
   #keys = new Map<string, ConntrackEntry>();
   #isClosed = false;
 
-  constructor(place: { readonly namespace?: string }) {
+  constructor({ isReadOnly = false, ...place }: SmallTableOptions) {
     this.#namespace = place.namespace;
+    this.#isReadOnly = isReadOnly;
     this.#sysctls = new ConntrackSysctls(place);
     this.#commands = new CommandSocket({ ...place, batchMessagesMax: entriesMax });
     this.#ring.prepareWriter();
     this.#events = this.#subscribe();
   }
 
+  /** Of the events that the padding causes. */
+  get portId(): number {
+    return this.#commands.portId;
+  }
+
   /**
    * One call at a time.
    *
-   * @returns All entries, valid until the next call. After null, dump the table, and read its pages through `noting`.
+   * @returns All entries, valid until the next call. After null, dump the table inside `padded`, and read its pages through `noting`.
    * @throws {NetlinkError | SysctlError}
    */
   async read(): Promise<EntryPage | null> {
@@ -65,11 +84,23 @@ export class SmallTable {
     return null;
   }
 
-  /** @returns the same entries. The keys of those that are read are kept for the next `read`. */
+  /** @throws {NetlinkError | SysctlError} */
+  async padded<Result>(dump: () => Promise<Result>): Promise<Result> {
+    if (this.#isReadOnly || this.#events === null) return await dump();
+    const wanted = Math.min(
+      entriesMax,
+      this.#sysctls.read('nf_conntrack_buckets') / bucketsPerEntry,
+      this.#sysctls.read('nf_conntrack_max') * paddedShareMax,
+    );
+    return await new Padding(this.#commands).during(wanted - this.#count, dump);
+  }
+
+  /** @returns the same entries without the padding. The keys of those that are read are kept for the next `read`. */
   noting(page: EntryPage): EntryPage {
-    if (!this.#takesKeys) return page;
+    if (this.#events === null) return page;
     const next = (): boolean => {
-      const hasEntry = page.next();
+      let hasEntry = page.next();
+      while (hasEntry && isPadding(page.entry)) hasEntry = page.next();
       if (hasEntry) this.#note(page.entry);
       return hasEntry;
     };
@@ -100,7 +131,7 @@ export class SmallTable {
   }
 
   #note(entry: ConntrackEntry): void {
-    if (!this.#takesKeys) return;
+    if (!this.#takesKeys || isPadding(entry)) return;
     const name = nameOf(entry);
     if (!this.#keys.has(name)) this.#keys.set(name, keyOf(entry));
   }
