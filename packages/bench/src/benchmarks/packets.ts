@@ -40,6 +40,7 @@ The source has real-time priority above all daemons.`,
     ...rowsOf(rates[0]!).map(gathered),
   ],
   sides: ['raftwall', 'release', 'gather', 'conntrackd', 'cache'],
+  cases: ['small', 'short', 'lasting'],
   showsRelease: true,
   settings,
   measure: (side, options) =>
@@ -48,7 +49,7 @@ The source has real-time priority above all daemons.`,
       { ...options, cluster: { firewalls: 2, sysctls: shortTimeWait } },
       async (lab, send, source) => {
         preferSource(source, lab, side);
-        const { rate, seconds = isRaftwall(side) ? 8 : 2 } = options;
+        const { rate, cases, seconds = isRaftwall(side) ? 8 : 2 } = options;
         const sample: Sample = {};
 
         // The kernel collects expired entries up to a minute late. A dump does so at once, so each measurement has its own deletes.
@@ -73,9 +74,11 @@ The source has real-time priority above all daemons.`,
         if (rate !== undefined || side === 'gather') return await measure(rate ?? rates[0]!);
 
         const smallSeconds = options.seconds ?? (isRaftwall(side) ? small.seconds : seconds);
-        Object.assign(sample, await smallSiteCpu(lab, send, smallSeconds));
-        for (const it of rates) await measure(it);
-        return { ...sample, ...(await lastingCpu(lab, send)) };
+        if (cases.includes('small'))
+          Object.assign(sample, await smallSiteCpu(lab, send, smallSeconds));
+        for (const it of cases.includes('short') ? rates : []) await measure(it);
+        if (cases.includes('lasting')) Object.assign(sample, await lastingCpu(lab, send));
+        return sample;
       },
     ),
 };
