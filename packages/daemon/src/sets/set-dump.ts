@@ -1,4 +1,4 @@
-import type { KernelElement, KernelSet } from '@raftwall/netlink';
+import type { ElementVisitor, KernelElement, KernelSet } from '@raftwall/netlink';
 import { mayHaveExpired, type SetMerge, setLimits } from '@raftwall/replicator/sets';
 
 const sliceMs = 5;
@@ -22,13 +22,16 @@ export class SetDump {
   readonly #merge: SetMerge;
   readonly #pages: ReturnType<KernelSet['dump']>;
 
-  constructor(kernel: KernelSet, merge: SetMerge) {
+  /** @param source `events` does not read the kernel: it takes the known elements that have not expired. */
+  constructor(kernel: KernelSet, merge: SetMerge, source: 'kernel' | 'events') {
     this.#kernel = kernel;
     this.#merge = merge;
-    this.#pages = kernel.dump(setLimits.elements, (element, key) => {
+    const visit: ElementVisitor = (element, key) => {
       this.#count += 1;
       if (!merge.confirm(key, element, this.#stamp)) this.#news.set(key, element);
-    });
+    };
+    this.#pages =
+      source === 'kernel' ? kernel.dump(setLimits.elements, visit) : unexpired(merge, visit);
   }
 
   get hasOtherKeys(): boolean {
@@ -70,4 +73,13 @@ export class SetDump {
       if (!this.changed.has(key)) merge.see(key, element, this.startMs);
     this.costMs += performance.now() - nowMs;
   }
+}
+
+function* unexpired({ known }: SetMerge, visit: ElementVisitor): Generator<void, boolean> {
+  const nowMs = performance.now();
+  for (const [key, element] of known) {
+    if (element.expiresMs + element.errorMs > nowMs) visit(element, key);
+  }
+  yield;
+  return true;
 }

@@ -59,6 +59,8 @@ export class SetReplica {
   #stage: 'unusable' | 'reading' | 'watching' | 'joined' = 'unusable';
   #type: string;
   #wasSwapped = false;
+  /** The last dump has found the very keys that were known. A single dump proves nothing, because it can skip elements. */
+  #areKeysConfirmed = false;
   #dump: SetDump | null = null;
   #costsMs: readonly number[] = [];
   #describeAtMs = 0;
@@ -165,6 +167,13 @@ export class SetReplica {
     return this.#reloads !== null && (this.#stage !== 'unusable' || this.#trouble === null);
   }
 
+  /** A dump that nobody has asked for must not delay packets. */
+  get #nextSource(): 'kernel' | 'events' {
+    const isRequested = this.#dumpAtMs === 0;
+    const areEventsEnough = this.#areKeysConfirmed && !this.isPolled;
+    return this.facts?.isDumpBlocking && areEventsEnough && !isRequested ? 'events' : 'kernel';
+  }
+
   get #fault(): SetFault | null {
     const { failures, cause } = this.#writer;
     const text = this.#trouble ?? (failures > 0 ? `lacks ${failures} changes: ${cause}` : null);
@@ -254,6 +263,7 @@ export class SetReplica {
       [this.merge, this.#type] = [new SetMerge(), this.facts.type];
     this.#writer = new SetWriter(this.#kernel, this.merge);
     this.#stage = stage;
+    this.#areKeysConfirmed = false;
   }
 
   #noteSize(wasEmpty: boolean): void {
@@ -282,9 +292,10 @@ export class SetReplica {
     const dump = this.#dump;
     if (dump === null) {
       if (this.#stage === 'unusable' || performance.now() < this.#dumpAtMs) return;
+      const source = this.#nextSource;
       this.#dumpAtMs = performance.now();
       if (this.#kernel.mayDump?.() === false) return;
-      this.#dump = new SetDump(this.#kernel, this.merge);
+      this.#dump = new SetDump(this.#kernel, this.merge, source);
       this.#dump.isProtected = this.#reloads?.isProtected ?? false;
       this.#dumpAtMs = Number.POSITIVE_INFINITY;
     } else if (dump.state === 'running') dump.advance();
@@ -306,9 +317,11 @@ export class SetReplica {
       this.#restart('reading');
       return `is too large to be replicated: ${limit}`;
     }
+    const isJoined = this.#stage === 'joined';
+    this.#areKeysConfirmed = isJoined && !dump.hasOtherKeys;
     // An ipset that is restored from the output of `ipset save` has the seed of the old one.
-    const reloads = this.#stage === 'joined' ? this.#reloads : null;
-    if (reloads !== null && dump.hasOtherKeys && reloads.mayBeReloaded()) {
+    const reloads = isJoined ? this.#reloads : null;
+    if (reloads !== null && !this.#areKeysConfirmed && reloads.mayBeReloaded()) {
       this.#onRemoved();
       this.#onCreated(new LoadWatch('suspected'));
       return null;

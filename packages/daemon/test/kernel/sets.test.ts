@@ -1,4 +1,5 @@
-import { describe, it } from 'vitest';
+import { NftSet } from '@raftwall/netlink';
+import { describe, it, vi } from 'vitest';
 import { setSite } from '../support/set-site.ts';
 import { slowdown } from '../support/slowdown.ts';
 
@@ -267,6 +268,24 @@ describe('replicated sets', { concurrent: slowdown === 1 }, () => {
       ]);
     test.expect(await contents(a)).toEqual(['123', '123']);
   });
+});
+
+it('a set of ranges is dumped only on request, and still forgets what has expired', async (test) => {
+  const { a, b, settle } = await setSite(
+    test,
+    [both[0]],
+    "nft 'table inet t { set s { type ipv4_addr; flags interval, timeout; }; }'",
+  );
+  await settle();
+  const dumps = vi.spyOn(NftSet.prototype, 'dump');
+  test.onTestFinished(() => dumps.mockRestore());
+  const elements = () => [a, b].map(({ reports }) => reports[0].elements);
+  await a.nft('add element inet t s { 10.0.0.0/24, 10.0.2.0/24 timeout 2s }');
+  await test.expect.poll(elements).toEqual([2, 2]);
+  await test.expect.poll(elements, { timeout: 30_000 }).toEqual([1, 1]);
+  test.expect(dumps).not.toHaveBeenCalled();
+  test.expect(await b.verify()).toMatchObject([{ elements: 1, missing: 0, extra: 0 }]);
+  test.expect(dumps).toHaveBeenCalled();
 });
 
 it.runIf(process.env.RAFTWALL_TEST_LONG)(

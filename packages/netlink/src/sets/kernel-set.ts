@@ -31,6 +31,8 @@ export interface SetFacts {
   };
   /** Whether the kernel refuses `ipset swap` and `ipset destroy` during a dump. */
   readonly isLockedByDump?: boolean;
+  /** Whether a core forwards no packet while it writes a page of a dump. That takes longer with each page, as the kernel skips the earlier ones. */
+  readonly isDumpBlocking?: boolean;
   /** A script seems to have flushed the ipset, and to be filling it. Its `ipset add` would fail on an element that is written meanwhile. */
   readonly isRefilling?: boolean;
 }

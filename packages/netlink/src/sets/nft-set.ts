@@ -69,6 +69,7 @@ export class NftSet implements KernelSet {
       unsupported: this.#layout.unsupported ?? this.#unsupported,
       needsPolling: this.#fillers.length > 0,
       mayBeSwapped: false,
+      isDumpBlocking: this.#layout.hasPairs,
     };
   }
 
