@@ -46,7 +46,7 @@ Last, iperf3 sends one TCP stream for ${throughput.seconds} s, beside ${figure(t
 export const forwardingBesideCommands: Benchmark = {
   name: 'forwarding-commands',
   title: 'Delay of forwarded packets during commands',
-  method: `The pings of \`forwarding\` pass a pair with ${figure(commandFlows)} flows, while each command of \`commands\` runs once.
+  method: `The pings of \`forwarding\` pass a pair with ${figure(commandFlows)} flows by default, while each command of \`commands\` runs once.
 Before the commands that delete flows, the standby stops for ${saveMs / 1_000} s, so that the MASTER saves its flows. The longest delays come first.`,
   rows: [],
   sides: ['raftwall'],
@@ -88,7 +88,7 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> 
   for (const flows of only === undefined ? sizes : [only]) {
     await fill(lab, flows, side === 'conntrackd' ? conntrackdFlowsPerSecond : undefined);
     await sleep(settleMs);
-    const { longestMs, lost } = await pings.during(async () => {
+    const { longestMs, lost, stolenMs } = await pings.during(async () => {
       const cpu = await lab.observe(`forwarding-${flows}`, () => sleep(1_000 * seconds));
       if (!isRaftwall(side)) return;
       sample[`active@${flows}`] = cpu.activeUs / seconds / 10_000;
@@ -96,6 +96,7 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> 
       await lab.active.raftwall.command(['-R']);
     });
     sample[`longest@${flows}`] = longestMs;
+    sample[`stolenMs@${flows}`] = stolenMs;
     sample['lost']! += lost;
   }
   await startThroughputServer(lab);
@@ -117,14 +118,14 @@ async function measureFast(lab: Lab, options: Options): Promise<Sample> {
   lab.standbys[0]!.on('virtualAddress', (has) => {
     if (has) moves += 1;
   });
-  const { longestMs, lost } = await pings.during(async () => {
+  const { longestMs, lost, stolenMs } = await pings.during(async () => {
     for (let resync = 0; resync < fast.resyncs; resync += 1) {
       const pause = sleep((1_000 * seconds) / fast.resyncs);
       for (const { raftwall } of firewalls) await raftwall.command(['-R']);
       await pause;
     }
   });
-  return { moves, longest: longestMs, lost };
+  return { moves, longest: longestMs, lost, stolenMs };
 }
 
 async function measureCommands(lab: Lab, options: Options): Promise<Sample> {
@@ -138,20 +139,26 @@ async function measureCommands(lab: Lab, options: Options): Promise<Sample> {
   };
   const operator = new Operator(lab.active, during);
   for (const name of cases) {
-    if (name === 'delete') await during('a save', () => saveAlone(lab));
+    if (name === 'delete') {
+      await during('a save', () => saveAlone(lab));
+      await during('a start of the standby', () => startStandby(lab));
+    }
     await commandGroups[name]!(operator, lab);
   }
   results.sort(([, left], [, right]) => right.longestMs - left.longestMs);
   console.log(`\n${forwardingBesideCommands.method}\n`);
-  console.log('| | longest round trip, ms | lost pings |\n|---|---:|---:|');
-  for (const [title, { longestMs, lost }] of results)
-    console.log(`| \`${title}\` | ${figure(longestMs)} | ${lost} |`);
+  console.log('| | longest round trip, ms | lost pings | stolen, ms |\n|---|---:|---:|---:|');
+  for (const [title, { longestMs, lost, stolenMs }] of results)
+    console.log(`| \`${title}\` | ${figure(longestMs)} | ${lost} | ${stolenMs} |`);
   return { longest: results[0]![1].longestMs };
 }
 
-async function saveAlone({ cluster, standbys }: Lab): Promise<void> {
+async function saveAlone({ standbys }: Lab): Promise<void> {
   await standbys[0]!.stopDaemon();
   await sleep(saveMs);
+}
+
+async function startStandby({ cluster, standbys }: Lab): Promise<void> {
   standbys[0]!.startRaftwall();
   await cluster.waitReady();
 }

@@ -64,7 +64,7 @@ export class Operator {
       return null;
     } catch (error) {
       if (!(error instanceof CommandFailedError)) throw error;
-      console.error(`  ${error.message.slice(0, 400)}`);
+      console.error(`  ${error.message.slice(0, 400)}\n${error.stdout.slice(-1_000)}`);
       return `exit ${error.exitCode}`;
     }
   }

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { plan, waitFor } from '@raftwall/lab';
@@ -15,6 +16,8 @@ const replyMsMax = 300;
 export interface PingResult {
   readonly longestMs: number;
   readonly lost: number;
+  /** For so long, the hypervisor has stopped one of the cores. Pings wait meanwhile, with any daemon. */
+  readonly stolenMs: number;
 }
 
 /** Pings through the firewalls, whose daemons share one core with the receive queues of the inner ports. */
@@ -43,6 +46,7 @@ export class Pings {
   /** @throws {Error} If no ping has passed. */
   async during(work: () => Promise<unknown>): Promise<PingResult> {
     this.#replies = this.#replies.slice(-1);
+    const stolenBeforeMs = stolenMs();
     await work();
     await sleep(replyMsMax);
     const [before, ...replies] = this.#replies;
@@ -55,11 +59,17 @@ export class Pings {
       lost += step > 0 ? step - 1 : -1;
       if (step > 0) last = sequence;
     }
-    return { longestMs, lost };
+    return { longestMs, lost, stolenMs: stolenMs() - stolenBeforeMs };
   }
 
   #take(line: string): void {
     const [, sequence, ms] = /icmp_seq=(\d+) .*time=([\d.]+) ms$/.exec(line) ?? [];
     if (sequence !== undefined) this.#replies.push({ sequence: Number(sequence), ms: Number(ms) });
   }
+}
+
+/** The column `steal` of proc_stat(5), which counts hundredths of a second. */
+function stolenMs(): number {
+  const [, ...columns] = readFileSync('/proc/stat', 'latin1').split(/\s+/, 9);
+  return 10 * Number(columns[7]);
 }
