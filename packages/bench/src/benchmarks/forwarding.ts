@@ -4,7 +4,7 @@ import { commandGroups } from '../lab/command-groups.ts';
 import { churn, fill } from '../lab/flows.ts';
 import { Lab } from '../lab/lab.ts';
 import { Operator } from '../lab/operator.ts';
-import { type PingResult, Pings, pingIntervalMs, pingRules } from '../lab/pings.ts';
+import { onBothCores, type PingResult, Pings, pingIntervalMs, pingRules } from '../lab/pings.ts';
 import { gigabitsPerSecond, startThroughputServer } from '../lab/throughput.ts';
 import { figure } from '../report/page.ts';
 
@@ -12,7 +12,7 @@ const sizes = [100, 200_000];
 const defaultSeconds = 15;
 const settleMs = 3_000;
 const throughput = { seconds: 3, flowsPerSecond: 1_000 };
-/** Its pair shares one core here. */
+/** It loses events if it falls behind. */
 const conntrackdFlowsPerSecond = 8_000;
 const commandFlows = 200_000;
 const saveMs = 15_000;
@@ -86,7 +86,8 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> 
   if (isRaftwall(side)) await lab.active.raftwall.command(['flows', 'limit', '9000000']);
   const pings = await Pings.start(lab);
   for (const flows of only === undefined ? sizes : [only]) {
-    await fill(lab, flows, side === 'conntrackd' ? conntrackdFlowsPerSecond : undefined);
+    const flowsPerSecond = side === 'conntrackd' ? conntrackdFlowsPerSecond : undefined;
+    await onBothCores(lab, () => fill(lab, flows, flowsPerSecond));
     await sleep(settleMs);
     const { longestMs, lost, stolenMs } = await pings.during(async () => {
       const cpu = await lab.observe(`forwarding-${flows}`, () => sleep(1_000 * seconds));

@@ -27,8 +27,7 @@ export class Pings {
   /** They end with the lab. */
   static async start(lab: Lab): Promise<Pings> {
     const { firewalls, topology } = lab.cluster;
-    for (const pid of lab.pids)
-      execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', `${firewallCore}`, `${pid}`]);
+    pinDaemons(lab, [firewallCore]);
     for (const { namespace } of firewalls) {
       const input = `${(1 << firewallCore).toString(16)}\n`;
       await namespace.exec('tee', ['/sys/class/net/eth1/queues/rx-0/rps_cpus'], { input });
@@ -66,6 +65,18 @@ export class Pings {
     const [, sequence, ms] = /icmp_seq=(\d+) .*time=([\d.]+) ms$/.exec(line) ?? [];
     if (sequence !== undefined) this.#replies.push({ sequence: Number(sequence), ms: Number(ms) });
   }
+}
+
+/** For work that would overload two daemons on one core. */
+export async function onBothCores(lab: Lab, work: () => Promise<unknown>): Promise<void> {
+  pinDaemons(lab, [senderCore, firewallCore]);
+  await work();
+  pinDaemons(lab, [firewallCore]);
+}
+
+function pinDaemons({ pids }: Lab, cores: readonly number[]): void {
+  for (const pid of pids)
+    execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', cores.join(), `${pid}`]);
 }
 
 /** The column `steal` of proc_stat(5), which counts hundredths of a second. */
