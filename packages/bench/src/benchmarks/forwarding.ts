@@ -100,6 +100,7 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> 
     sample[`stolenMs@${flows}`] = stolenMs;
     sample['lost']! += lost;
   }
+  pings.stop();
   await startThroughputServer(lab);
   [sample['throughput']] = await Promise.all([
     gigabitsPerSecond(lab, throughput.seconds),

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { type ChildProcess, execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -23,6 +23,12 @@ export interface PingResult {
 /** Pings through the firewalls, whose daemons share one core with the receive queues of the inner ports. */
 export class Pings {
   #replies: { readonly sequence: number; readonly ms: number }[] = [];
+  readonly #process: ChildProcess;
+
+  private constructor(process: ChildProcess) {
+    this.#process = process;
+    createInterface({ input: process.stdout! }).on('line', (line) => this.#take(line));
+  }
 
   /** They end with the lab. */
   static async start(lab: Lab): Promise<Pings> {
@@ -32,12 +38,12 @@ export class Pings {
       const input = `${(1 << firewallCore).toString(16)}\n`;
       await namespace.exec('tee', ['/sys/class/net/eth1/queues/rx-0/rps_cpus'], { input });
     }
-    const pings = new Pings();
     const ping = ['ping', '-n', '-i', `${pingIntervalMs / 1_000}`, '-w', '7200', plan.hostB];
-    const { stdout } = topology.hostA.spawn('taskset', ['--cpu-list', `${senderCore}`, ...ping], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
-    createInterface({ input: stdout! }).on('line', (line) => pings.#take(line));
+    const pings = new Pings(
+      topology.hostA.spawn('taskset', ['--cpu-list', `${senderCore}`, ...ping], {
+        stdio: ['ignore', 'pipe', 'inherit'],
+      }),
+    );
     await waitFor('a ping has passed', () => pings.#replies.length > 0 || null);
     return pings;
   }
@@ -59,6 +65,11 @@ export class Pings {
       if (step > 0) last = sequence;
     }
     return { longestMs, lost, stolenMs: stolenMs() - stolenBeforeMs };
+  }
+
+  /** At this interval, ping keeps a core busy. */
+  stop(): void {
+    this.#process.kill();
   }
 
   #take(line: string): void {
