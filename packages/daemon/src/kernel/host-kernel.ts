@@ -129,16 +129,7 @@ export class HostKernel {
   }
 
   #read(onPage: (page: EntryPage) => void, rest?: Rest): Promise<{ interrupted: boolean }> {
-    return this.#dumps.take(async () => {
-      const table = this.#smallTable;
-      const entries = await table.read();
-      if (entries === null) {
-        const onDumped = (page: EntryPage): void => onPage(table.noting(page));
-        return await table.padded(() => this.#dumper.dump({}, onDumped, rest));
-      }
-      onPage(entries);
-      return { interrupted: false };
-    });
+    return this.#dumps.take(() => this.#smallTable.read(this.#dumper, onPage, rest));
   }
 
   /** The caller stops it. */

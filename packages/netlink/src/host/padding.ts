@@ -8,6 +8,15 @@ const source = [127, 0, 0, 1];
 const destination = [127, 76, 50, 2];
 /** The kernel removes the entries if the process exits during a dump. */
 const timeoutSeconds = 5;
+/** With an entry in so many buckets, the kernel fills a page of a dump in about a millisecond. */
+const bucketsPerEntry = 1_000;
+/** Of `nf_conntrack_max`. A full table would evict real entries for the padding. */
+const paddedShareMax = 1 / 4;
+
+/** The entries that a table should have during a dump, the padding included. */
+export function paddedSize(table: { buckets: number; entriesMax: number }): number {
+  return Math.floor(Math.min(table.buckets / bucketsPerEntry, table.entriesMax * paddedShareMax));
+}
 
 /**
  * Entries that only fill the pages of a dump, so that the kernel soon pauses its search of a nearly empty table.

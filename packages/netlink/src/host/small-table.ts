@@ -5,10 +5,12 @@ import { ConntrackCursor } from '../conntrack/conntrack-cursor.ts';
 import { AddressCell, ConntrackEntry } from '../conntrack/conntrack-entry.ts';
 import { CtGroup } from '../conntrack/ctnetlink-protocol.ts';
 import { DatagramRing } from '../reading/datagram-ring.ts';
+import type { DumpRest } from '../reading/dump-reader.ts';
+import type { Dumper } from '../reading/dumper.ts';
 import { receiveNow } from '../reading/receive-loop.ts';
 import { NETLINK_NETFILTER } from '../socket/netlink-protocol.ts';
 import { NetlinkSocket } from '../socket/netlink-socket.ts';
-import { isPadding, Padding } from './padding.ts';
+import { isPadding, Padding, paddedSize } from './padding.ts';
 import { ConntrackSysctls } from './sysctl.ts';
 
 /** In a larger table, the kernel soon finds the entries for a page of a dump. */
@@ -18,10 +20,6 @@ const eventBufferBytes = 2 * 1024 * 1024;
 const eventBytesMax = 2_048;
 /** A look-up removes an expired entry, and a packet may add one. The next attempt knows that. */
 const attemptsMax = 3;
-/** With an entry in so many buckets, the kernel fills a page of a dump in about a millisecond. */
-const bucketsPerEntry = 1_000;
-/** Of `nf_conntrack_max`. A full table would evict real entries for the padding. */
-const paddedShareMax = 1 / 4;
 
 export type EntryPage = Pick<ConntrackCursor, 'entry' | 'next'>;
 
@@ -66,45 +64,32 @@ export class SmallTable {
   }
 
   /**
-   * One call at a time.
+   * Reads all entries. One call at a time.
    *
-   * @returns All entries, valid until the next call. After null, dump the table inside `padded`, and read its pages through `noting`.
+   * @param dumper For a large table, or one with unknown entries.
+   * @param onPage The page is valid only during the call.
+   * @param rest Slows a dump down.
    * @throws {NetlinkError | SysctlError}
    */
-  async read(): Promise<EntryPage | null> {
+  async read(
+    dumper: Pick<Dumper, 'dump'>,
+    onPage: (page: EntryPage) => void,
+    rest?: DumpRest,
+  ): Promise<{ interrupted: boolean }> {
     if (this.#isClosed || this.#count > entriesMax) {
       this.#forget();
-      return null;
+      return await dumper.dump({}, onPage, rest);
     }
     this.#events ??= this.#subscribe();
     for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
       this.#readEvents();
-      if (await this.#findsAll()) return this.#commands.replies();
+      if (!(await this.#findsAll())) continue;
+      onPage(this.#commands.replies());
+      return { interrupted: false };
     }
-    return null;
-  }
-
-  /** @throws {NetlinkError | SysctlError} */
-  async padded<Result>(dump: () => Promise<Result>): Promise<Result> {
-    if (this.#isReadOnly || this.#events === null) return await dump();
-    const wanted = Math.min(
-      entriesMax,
-      this.#sysctls.read('nf_conntrack_buckets') / bucketsPerEntry,
-      this.#sysctls.read('nf_conntrack_max') * paddedShareMax,
+    return await new Padding(this.#commands).during(this.#paddingEntries, () =>
+      dumper.dump({}, (page) => onPage(this.#noting(page)), rest),
     );
-    return await new Padding(this.#commands).during(wanted - this.#count, dump);
-  }
-
-  /** @returns the same entries without the padding. The keys of those that are read are kept for the next `read`. */
-  noting(page: EntryPage): EntryPage {
-    if (this.#events === null) return page;
-    const next = (): boolean => {
-      let hasEntry = page.next();
-      while (hasEntry && isPadding(page.entry)) hasEntry = page.next();
-      if (hasEntry) this.#note(page.entry);
-      return hasEntry;
-    };
-    return { entry: page.entry, next };
   }
 
   close(): void {
@@ -115,6 +100,15 @@ export class SmallTable {
 
   get #count(): number {
     return this.#sysctls.read('nf_conntrack_count');
+  }
+
+  get #paddingEntries(): number {
+    if (this.#isReadOnly) return 0;
+    const size = paddedSize({
+      buckets: this.#sysctls.read('nf_conntrack_buckets'),
+      entriesMax: this.#sysctls.read('nf_conntrack_max'),
+    });
+    return Math.min(entriesMax, size) - this.#count;
   }
 
   get #takesKeys(): boolean {
@@ -128,6 +122,17 @@ export class SmallTable {
       receiveBufferBytes: eventBufferBytes,
       groups: [CtGroup.new],
     });
+  }
+
+  /** @returns the same entries without the padding. The next look-ups use the keys of those that are read. */
+  #noting(page: EntryPage): EntryPage {
+    const next = (): boolean => {
+      let hasEntry = page.next();
+      while (hasEntry && isPadding(page.entry)) hasEntry = page.next();
+      if (hasEntry) this.#note(page.entry);
+      return hasEntry;
+    };
+    return { entry: page.entry, next };
   }
 
   #note(entry: ConntrackEntry): void {

@@ -1,22 +1,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SmallTable } from '@raftwall/netlink';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { Dumper, SmallTable } from '@raftwall/netlink';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { KernelClient } from '../support/kernel-client.ts';
 import { TestNamespace } from '../support/namespace.ts';
 
 let namespace: TestNamespace;
 let kernel: KernelClient;
+let dumper: Dumper;
 let table: SmallTable;
 
 beforeEach(() => {
   namespace = new TestNamespace('small');
   namespace.run('sysctl -w net.netfilter.nf_conntrack_events=1');
   kernel = new KernelClient(namespace.path);
+  dumper = new Dumper({ namespace: namespace.path }, { metrics: null });
   table = new SmallTable({ namespace: namespace.path });
 });
 
 afterEach(async () => {
   table.close();
+  await dumper.stop();
   await kernel.stop();
   namespace.dispose();
 });
@@ -27,17 +30,14 @@ const inOrder = (entries) =>
   entries.map((it) => ({ ...it, timeoutSeconds: 0 })).sort((a, b) => a.id - b.id);
 const idsOf = (entries) => inOrder(entries).map((it) => it.id);
 
+/** @returns null if that needed a dump */
 async function read() {
-  const page = await table.read();
-  if (page === null) return null;
   const entries = [];
-  while (page.next()) entries.push(structuredClone({ ...page.entry }));
-  return entries;
-}
-
-/** As the caller must after a `read` without a result. */
-async function noteDump() {
-  for (const entry of await kernel.dump()) table.noting({ entry, next: () => true }).next();
+  const dump = vi.fn((...args) => dumper.dump(...args));
+  await table.read({ dump }, (page) => {
+    while (page.next()) entries.push(structuredClone({ ...page.entry }));
+  });
+  return dump.mock.calls.length > 0 ? null : entries;
 }
 
 it('finds the entries of a dump, of each family, protocol and zone', async () => {
@@ -75,7 +75,6 @@ it('needs a dump for an entry without an event, also if an old key finds another
   namespace.run('sysctl -w net.netfilter.nf_conntrack_events=0');
   insert(udp(1, 2));
   expect(await read()).toBeNull();
-  await noteDump();
   expect(await read()).toHaveLength(2);
 });
 
