@@ -49,8 +49,6 @@ export interface Benchmark {
   readonly optionalSides?: readonly Side[];
   /** The parts that `--case` can choose. */
   readonly cases?: readonly string[];
-  /** The page has the figures of the side `release`, and the ratio to them. */
-  readonly showsRelease?: boolean;
   readonly settings: readonly Setting[];
   /** Default 5. */
   readonly runs?: number;

@@ -34,7 +34,9 @@ async function run(benchmark: Benchmark, request: Request): Promise<void> {
   try {
     // The lab keeps its data there.
     const machine = machineFacts('/var/tmp');
+    const startMs = performance.now();
     const samples = await runInTurns(benchmark, request);
+    const seconds = (performance.now() - startMs) / 1_000;
     const measured = benchmark.rows.filter(
       ({ side = 'raftwall', key }) => samples[side]?.[0]?.[key] !== undefined,
     );
@@ -46,7 +48,7 @@ async function run(benchmark: Benchmark, request: Request): Promise<void> {
       for (const [key, ratio] of ratiosToRelease(samples, benchmark.rows, side))
         console.log(`${key}, ${side} / ${release.version}: ${figure(ratio)}`);
     if (!request.isRecorded || unpublished.includes(benchmark)) return;
-    const result = { machine, runs: request.runs, release: release.version, samples };
+    const result = { machine, runs: request.runs, seconds, samples };
     recordResults(benchmarks, { [benchmark.name]: result });
   } finally {
     restoreKernel?.();

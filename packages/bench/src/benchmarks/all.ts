@@ -3,7 +3,6 @@ import { burst } from './burst.ts';
 import { capacity } from './capacity.ts';
 import { commands } from './commands.ts';
 import { connect, crash } from './connect.ts';
-import { cpu } from './cpu.ts';
 import { delay } from './delay.ts';
 import { forwarding, forwardingBesideCommands, forwardingWithFastFailover } from './forwarding.ts';
 import { idle } from './idle.ts';
@@ -21,19 +20,18 @@ import { sets } from './sets.ts';
 import { steering } from './steering.ts';
 import { takeover } from './takeover.ts';
 import { transfer } from './transfer.ts';
-import { wrk } from './wrk.ts';
 
 /** In the order of the page. The name `all` runs these. */
 export const benchmarks: readonly Benchmark[] = [
   capacity,
   recovery,
+  forwarding,
   packets,
   mix,
   idle,
   delay,
   rate,
   burst,
-  wrk,
   connect,
   pause,
   large,
@@ -42,10 +40,8 @@ export const benchmarks: readonly Benchmark[] = [
 
 /** They only print their figures. */
 export const unpublished: readonly Benchmark[] = [
-  forwarding,
   forwardingBesideCommands,
   forwardingWithFastFailover,
-  cpu,
   crash,
   takeover,
   transfer,

@@ -17,9 +17,9 @@ const memberDevice = 'eth2';
 export const burst: Benchmark = {
   name: 'burst',
   title: 'Crash during a burst',
-  method: `Daemons that have just started get answered UDP queries through SNAT, and ${sessionsPerSecond} new TCP sessions a second. After 2 s the active firewall is cut off and loses power.
-A flow is lost if a remaining kernel lacks it after the failover. The source has real-time priority above all daemons, and a run counts only if it reaches ${100 * reachedShareMin} % of its rate.
-First the rate rises in steps from ${figure(burstRates[0]!)} to ${figure(burstRates.at(-1)!)} a second, or to the source's limit, with one run each. The other rows have the first rate at which the last release loses a third.`,
+  method: `Every side is a pair. Daemons that have just started get answered UDP queries through SNAT, and ${sessionsPerSecond} new TCP sessions a second. After 2 s the active firewall is cut off and loses power.
+A flow is lost if the standby's kernel lacks it after the failover. The source has real-time priority above all daemons, and a run counts only if it reaches ${100 * reachedShareMin} % of its rate.
+First the rate rises in steps from ${figure(burstRates[0]!)} to ${figure(burstRates.at(-1)!)} a second, or to the source's limit, with one run each. The other rows have the first rate at which raftwall loses a third, or else the highest.`,
   rows: [
     {
       key: 'keptUp',
@@ -31,9 +31,8 @@ First the rate rises in steps from ${figure(burstRates[0]!)} to ${figure(burstRa
     { key: 'lostSessions', title: 'TCP sessions lost' },
     { key: 'oldestSession', title: 'age of the oldest lost session, ms' },
   ],
-  sides: ['raftwall', 'release', 'conntrackd', 'cache'],
-  optionalSides: ['gather'],
-  showsRelease: true,
+  sides: ['raftwall', 'conntrackd', 'cache'],
+  optionalSides: ['gather', 'release'],
   settings: ['rate', 'seconds'],
   findRate: (options) =>
     findOverload(options.sides, (side, rate) =>
@@ -51,10 +50,14 @@ First the rate rises in steps from ${figure(burstRates[0]!)} to ${figure(burstRa
 /** @returns null if the source cannot reach the rate */
 async function validRun(side: Side, options: Options): Promise<Sample | null> {
   for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
-    const sample = await usePacketLab(side, options, (lab, source) => {
-      preferSource(source, lab, side);
-      return measure(lab, source, options);
-    });
+    const sample = await usePacketLab(
+      side,
+      { ...options, cluster: { firewalls: 2 } },
+      (lab, source) => {
+        preferSource(source, lab, side);
+        return measure(lab, source, options);
+      },
+    );
     if (sample['reached']! >= reachedShareMin * options.rate!) return sample;
     console.error(
       `  Discarded: the source reached ${figure(sample['reached']!)} queries a second.`,

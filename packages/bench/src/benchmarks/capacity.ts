@@ -49,6 +49,7 @@ If the source was late in the lowest failed step, or the quota stopped no daemon
   optionalSides: ['gather', 'release'],
   cases: ['short', 'long'],
   settings: ['rate', 'seconds', 'warm-up'],
+  runs: 3,
   flows: 100_000,
   measure: (side, options) =>
     QuotaLab.use(side, options, (lab) =>

@@ -15,9 +15,8 @@ export const delay: Benchmark = {
   rows: Object.entries(rounds).flatMap(([round, title]) =>
     [50, 99].map((it) => ({ key: `${round}P${it}`, title: `${title}, p${it}, ms` })),
   ),
-  sides: ['raftwall', 'release', 'conntrackd'],
-  optionalSides: ['gather'],
-  showsRelease: true,
+  sides: ['raftwall', 'conntrackd'],
+  optionalSides: ['gather', 'release'],
   settings: ['rate'],
   measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
 };

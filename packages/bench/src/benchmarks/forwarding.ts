@@ -24,7 +24,7 @@ export const forwarding: Benchmark = {
   title: 'Forwarded packets',
   method: `Every side is a pair with idle flows. Both daemons share one core with the receive queue of the firewall's inner port.
 A ping passes every ${pingIntervalMs} ms from the other core, for ${defaultSeconds} s with each number of flows. raftwall then does a full resync, during which the pings count too.
-Last, iperf3 sends one TCP stream for ${throughput.seconds} s, beside ${figure(throughput.flowsPerSecond)} new flows a second through ctnetlink.`,
+Last, the pings stop, and iperf3 sends one TCP stream for ${throughput.seconds} s, beside ${figure(throughput.flowsPerSecond)} new flows a second through ctnetlink.`,
   rows: [
     ...sizes.map((flows) => ({
       key: `longest@${flows}`,
@@ -36,6 +36,7 @@ Last, iperf3 sends one TCP stream for ${throughput.seconds} s, beside ${figure(t
   sides: ['raftwall', 'conntrackd', 'none'],
   optionalSides: ['release'],
   settings: ['flows', 'seconds'],
+  runs: 3,
   flows: sizes.at(-1)!,
   measure: (side, options) =>
     Lab.use(side, { ...options, cluster: pair, needsVips: true }, (lab) =>
@@ -90,11 +91,8 @@ async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> 
     await onBothCores(lab, () => fill(lab, flows, flowsPerSecond));
     await sleep(settleMs);
     const { longestMs, lost, stolenMs } = await pings.during(async () => {
-      const cpu = await lab.observe(`forwarding-${flows}`, () => sleep(1_000 * seconds));
-      if (!isRaftwall(side)) return;
-      sample[`active@${flows}`] = cpu.activeUs / seconds / 10_000;
-      sample[`standby@${flows}`] = cpu.standbyUs / seconds / 10_000;
-      await lab.active.raftwall.command(['-R']);
+      await lab.observe(`forwarding-${flows}`, () => sleep(1_000 * seconds));
+      if (isRaftwall(side)) await lab.active.raftwall.command(['-R']);
     });
     sample[`longest@${flows}`] = longestMs;
     sample[`stolenMs@${flows}`] = stolenMs;

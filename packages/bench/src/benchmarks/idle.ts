@@ -17,8 +17,8 @@ CPU and writes are means of slices of 12 s, or 1 s with conntrackd. Memory is th
     { key: 'standbyMiB', title: 'memory of the larger standby, MiB' },
     { key: 'disk', title: 'disk writes, GB a day', isMean: true },
   ],
-  sides: ['raftwall', 'release', 'conntrackd', 'cache'],
-  showsRelease: true,
+  sides: ['raftwall', 'conntrackd', 'cache'],
+  optionalSides: ['release'],
   settings: ['seconds', 'warm-up'],
   measure: (side, options) =>
     Lab.use(side, { ...options, needsDisks: true }, async (lab) => {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { changeMembers, type Firewall, memberAddress, reniceThreads, waitFor } from '@raftwall/lab';
 import { fullPauseMsPerEntry } from '@raftwall/replicator';
-import type { Benchmark, Options, Sample } from '../benchmark.ts';
+import type { Benchmark, Options, Sample, Side } from '../benchmark.ts';
 import { fill } from '../lab/flows.ts';
 import { Lab, namespaceOf } from '../lab/lab.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
@@ -12,12 +12,15 @@ import { rest } from './idle.ts';
 
 const tableFlows = 1_000_000;
 const timeoutSeconds = 240;
+/** While nothing changes, full resyncs are so many pauses apart, up to a limit. Release 0.6.0 waits for one. */
+const pausesAtRest = 6;
+const restPauseMsMax = 600_000;
 const polling = { timeoutMs: 1000 * timeoutSeconds, intervalMs: 100 };
 
 export const large: Benchmark = {
   name: 'large',
   title: 'A million flows',
-  method: `The flows are idle, with timeouts of a day. Memory is read 20 s after the last one. CPU is the mean of slices of 12 s, plus a share of the full resync that comes every 500 s.
+  method: `The flows are idle, with timeouts of a day. Memory is read 20 s after the last one. CPU is the mean of slices of 12 s, plus a share of the full resync that comes every ${restPauseMsMax / 1_000} s.
 A standby restarts once, and its kernel keeps the flows. New members join under 1,000 flows/s. Both times end when the node is ready.`,
   rows: [
     { key: 'emptyMiB', title: 'memory without flows, MiB' },
@@ -34,17 +37,18 @@ A standby restarts once, and its kernel keeps the flows. New members join under 
   optionalSides: ['release'],
   cases: ['rest', 'join', 'restart'],
   settings: ['flows', 'rate', 'warm-up'],
+  runs: 3,
   flows: tableFlows,
-  measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, options)),
+  measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
 };
 
-async function measure(lab: Lab, options: Options): Promise<Sample[]> {
+async function measure(lab: Lab, side: Side, options: Options): Promise<Sample[]> {
   const { runs, cases, flows = tableFlows, rate = 1_000 } = options;
   const emptyMiB = memoryOf(lab)[0]!;
   await lab.active.raftwall.command(['flows', 'limit', String(2 * flows)]);
   const table = await fill(lab, flows);
   const samples = cases.includes('rest')
-    ? await measureRest(lab, flows, options)
+    ? await measureRest(lab, fullResyncPauseMs(side, flows), options)
     : Array.from({ length: runs }, (): Sample => ({}));
   samples[0]!['emptyMiB'] = emptyMiB;
   for (const [run, sample] of cases.includes('join') ? samples.entries() : []) {
@@ -63,10 +67,15 @@ function memoryOf(lab: Lab): number[] {
   return lab.pids.map((pid) => residentBytes(pid) / 1024 ** 2);
 }
 
-async function measureRest(lab: Lab, flows: number, options: Options): Promise<Sample[]> {
+function fullResyncPauseMs(side: Side, flows: number): number {
+  const pauses = side === 'release' ? 1 : pausesAtRest;
+  return Math.min(restPauseMsMax, pauses * fullPauseMsPerEntry * flows);
+}
+
+async function measureRest(lab: Lab, pauseMs: number, options: Options): Promise<Sample[]> {
   await sleep(1000 * (options['warm-up'] ?? 20));
   const [activeMiB, ...standbys] = memoryOf(lab);
-  const resync = await fullResyncShare(lab, flows);
+  const resync = await fullResyncShare(lab, pauseMs);
   const samples = await rest(lab, options.runs);
   for (const sample of samples) {
     sample['restActive']! += resync.active;
@@ -79,12 +88,12 @@ async function measureRest(lab: Lab, flows: number, options: Options): Promise<S
 /** In % of a core. It is too rare to fall into the slices, so one is requested. */
 async function fullResyncShare(
   lab: Lab,
-  flows: number,
+  pauseMs: number,
 ): Promise<{ active: number; standby: number }> {
   const { activeUs, standbyUs } = await lab.observe('resync', () =>
     Promise.all(lab.cluster.firewalls.map((it) => it.raftwall.command(['-R']))),
   );
-  const pauseUs = 1_000 * fullPauseMsPerEntry * flows;
+  const pauseUs = 1_000 * pauseMs;
   return { active: (100 * activeUs) / pauseUs, standby: (100 * standbyUs) / pauseUs };
 }
 

@@ -21,8 +21,8 @@ The writes are those of the block device. After the last run it loses power and 
     { key: 'cpu', title: 'CPU, % of a core', isMean: true },
     { key: 'missing', title: 'of the 100,000, missing after the boot', isTotal: true },
   ],
-  sides: ['raftwall', 'release'],
-  showsRelease: true,
+  sides: ['raftwall'],
+  optionalSides: ['release'],
   settings: ['flows', 'rate'],
   flows: 2 * tableFlows,
   measure: (side, options) =>

@@ -39,9 +39,9 @@ The source has real-time priority above all daemons.`,
     { key: 'lastingStandby', title: '5,000 lasting flows/s: standby, µs per flow' },
     ...rowsOf(rates[0]!).map(gathered),
   ],
-  sides: ['raftwall', 'release', 'gather', 'conntrackd', 'cache'],
+  sides: ['raftwall', 'gather', 'conntrackd', 'cache'],
+  optionalSides: ['release'],
   cases: ['small', 'short', 'lasting'],
-  showsRelease: true,
   settings,
   measure: (side, options) =>
     withPackets(
@@ -87,14 +87,14 @@ export const mix: Benchmark = {
   name: 'mix',
   title: 'Mixed traffic',
   method: `20,000 sessions are open. Of 500 new flows a second, 59 % are short connections, 40 % DNS queries, and 1 % sessions that stay open.
-The timeouts are the kernel's defaults, so the table fills for 130 s. Means of the next slices of 36 s, or 3 s with conntrackd.
+The timeouts are the kernel's defaults, so the table fills for 130 s. Means of the next slices of 36 s.
 They include resyncs and the first large checkpoint. Each firewall has its own ext4, and the busiest counts.`,
   rows: [...rowsOf(500), { key: 'disk', title: 'disk writes, GB a day' }].map((it) => ({
     ...it,
     isMean: true,
   })),
-  sides: ['raftwall', 'conntrackd', 'cache'],
-  optionalSides: ['gather', 'release'],
+  sides: ['raftwall'],
+  optionalSides: ['gather', 'release', 'conntrackd', 'cache'],
   settings,
   flows: 100_000,
   measure: (side, options) =>

@@ -18,7 +18,6 @@ The control runs beside it, and is the same site with \`cluster.pathChecks: off\
     { key: 'addedStandby', title: 'added on the standby, % of a core', isMean: true },
   ],
   sides: ['raftwall', 'release'],
-  showsRelease: true,
   settings: ['seconds', 'warm-up'],
   measure: (side, options) =>
     withSite(side, 'off', options, (control) =>

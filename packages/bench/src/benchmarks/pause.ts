@@ -29,7 +29,7 @@ pause is the longest silence at the client. Then it boots and takes the VIPs bac
   sides: ['raftwall'],
   optionalSides: ['release'],
   settings: ['flows'],
-  runs: 20,
+  runs: 10,
   flows: tableFlows,
   async measure(side, options) {
     const control = await withoutRaftwall(options);

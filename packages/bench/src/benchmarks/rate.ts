@@ -12,15 +12,17 @@ const graceMs = 200;
 export const rate: Benchmark = {
   name: 'rate',
   title: 'Highest rate',
-  method: `A process creates flows through ctnetlink: half TCP and half UDP, half with NAT, each open for a second. After a warm-up, it runs in steps of at least ${stepSeconds} s.
-A step counts with the rate that the load reached, if a dump of each standby ${graceMs} ms later has every open flow.
+  method: `Every side is a pair. A process creates flows through ctnetlink: half TCP and half UDP, half with NAT, each open for a second. After a warm-up, it runs in steps of at least ${stepSeconds} s.
+A step counts with the rate that the load reached, if a dump of the standby ${graceMs} ms later has every open flow.
 The rate rises until the cores are full or flows are missing. The daemons can slow this load down, unlike that of the next section. The load takes its share of the cores, which narrows the ratio.`,
   rows: [{ key: 'warm', title: 'sustained, flows/s' }],
   sides: ['raftwall', 'conntrackd', 'cache'],
   optionalSides: ['gather', 'release'],
   settings: ['rate', 'seconds'],
+  runs: 3,
   flows: 200_000,
-  measure: (side, options) => Lab.use(side, options, (lab) => measure(lab, side, options)),
+  measure: (side, options) =>
+    Lab.use(side, { ...options, cluster: { firewalls: 2 } }, (lab) => measure(lab, side, options)),
 };
 
 async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> {

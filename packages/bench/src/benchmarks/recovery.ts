@@ -30,6 +30,7 @@ conntrackd commits in the order of its hash table, so the sample can miss about 
   sides: ['raftwall', 'conntrackd', 'cache'],
   optionalSides: ['release'],
   settings: ['flows'],
+  runs: 3,
   flows: tableSessions,
   measure: (side, options) =>
     useSessionLab(side, options, async (lab, ends) => {

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { plan, routeOver, steeredInterfaces, waitOwners } from '@raftwall/lab';
 import type { Benchmark, Options, Row, Sample } from '../benchmark.ts';
 import { Lab } from '../lab/lab.ts';
+import { runWrk, startNginx } from '../lab/wrk.ts';
 import { startHosts } from './routed.ts';
-import { runWrk, startNginx } from './wrk.ts';
 
 const hosts = Array.from({ length: 16 }, (_, at) => `192.168.1.${30 + at}`);
 const perSecond = 1_000;
@@ -28,7 +28,7 @@ export const steering: Benchmark = {
   title: 'Steering',
   method: `Three firewalls steer behind static ECMP routes with independent hashes, with SNAT and ${hosts.length} servers. In the other half of each run they do not
 steer, and all traffic passes the active node. 1,000 TCP connections a second each exchange a byte and close, for 10 s after a warm-up of 20 s. CPU is that of
-all daemons. Then wrk runs as above. The firewalls share their cores, so steering cannot add capacity here.
+all daemons. Then wrk runs 32 connections at a time, each with one request. The firewalls share their cores, so steering cannot add capacity here.
 After a warm-up of only 6 s, Node.js is still compiling on those cores, and the ratio of the p99 is 4 to 6.`,
   rows: [
     ...Object.entries(figures).flatMap(([name, { title }]): Row[] => [

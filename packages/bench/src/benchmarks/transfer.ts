@@ -16,7 +16,6 @@ The pause is the longest silence at the client in the 6 s from the start of \`ra
     { key: 'command', title: 'time of the command, ms' },
   ],
   sides: ['raftwall', 'release'],
-  showsRelease: true,
   settings: [],
   runs: 10,
   measure: (side, options) => {

@@ -13,6 +13,7 @@ import { isRaftwall, type Options, type Side } from '../benchmark.ts';
 import { parseCache } from '../load/conntrackd-output.ts';
 import { type FlowSet, repliedFlows } from '../load/flow-set.ts';
 import { FlowTraffic } from '../load/flow-traffic.ts';
+import { kernelEntries } from '../load/kernel-capacity.ts';
 import { cpuUsOfChildren, cpuUsWithChildren } from '../load/process-cpu.ts';
 import { threadCpuUs, threadsText } from '../load/thread-cpu.ts';
 import { mean } from '../report/statistics.ts';
@@ -169,12 +170,24 @@ export class Lab {
   async finishFailover(): Promise<void> {
     if (this.#side === 'cache') await this.conntrackdOf(this.standbys[0]!).command(['-c', 'ct']);
     if (!isRaftwall(this.#side)) return;
+    if (this.standbys.length === 1) return await this.#awaitSteadyKernel(this.standbys[0]!);
     await this.cluster.waitActive();
     await waitFor('the remaining firewalls are in sync', async () => {
       const all = await Promise.all(this.standbys.map(({ raftwall }) => raftwall.status()));
       const commitIndex = Math.max(...all.map((status) => status.commitIndex));
       return all.every(({ ready, kernelIndex }) => ready && kernelIndex >= commitIndex) || null;
     });
+  }
+
+  /** Without a quorum, no index shows that a firewall has written all that it has received. */
+  async #awaitSteadyKernel(firewall: Firewall): Promise<void> {
+    let entries = -1;
+    const isSteady = (): true | null => {
+      const before = entries;
+      entries = kernelEntries(namespaceOf(firewall));
+      return entries <= before || null;
+    };
+    await waitFor(`the kernel of ${firewall.id} gets no more flows`, isSteady, { intervalMs: 500 });
   }
 
   async #startRaftwall(): Promise<void> {

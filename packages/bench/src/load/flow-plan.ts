@@ -52,9 +52,6 @@ export function stepsOf(parity: number): readonly Step[] {
   return parity === 0 ? tcpSteps : udpSteps;
 }
 
-/** Kernel events that a flow of the load causes on average. */
-export const eventsPerFlow = (tcpSteps.length + udpSteps.length) / 2;
-
 const portsPerSource = 32_768;
 const portMin = 20_000;
 /** One destination port for each source keeps the translated tuples apart. */

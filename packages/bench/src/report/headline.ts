@@ -35,7 +35,6 @@ const headlines: readonly Headline[] = [
   { name: 'packets', key: 'active@5000', title: 'CPU at 5,000 flows/s: active, µs per flow' },
   { name: 'packets', key: 'standby@5000', title: 'CPU at 5,000 flows/s: standby, µs per flow' },
   { name: 'rate', key: 'warm', title: 'Highest rate, flows/s' },
-  { name: 'wrk', key: 'perSecond', title: 'Short HTTP connections a second' },
   { name: 'idle', key: 'totalActive', title: 'CPU at rest, mean % of a core' },
   { name: 'idle', key: 'activeMiB', title: 'Memory at rest, MiB' },
   { name: 'large', key: 'activeMiB', title: 'Memory with a million flows, MiB' },

@@ -6,8 +6,8 @@ import { mean, median } from './statistics.ts';
 interface Result {
   readonly machine: MachineFacts;
   readonly runs: number;
-  /** The version of the side `release`. */
-  readonly release?: string;
+  /** How long all runs took. */
+  readonly seconds: number;
   readonly samples: Samples;
 }
 
@@ -22,8 +22,7 @@ interface Column {
 const introduction = `- raftwall runs on three firewalls unless a pair is named, with TLS and the priorities of its systemd unit. The mode is \`async\` unless \`sync\` is named.
 - conntrackd runs FT-FW on two, unencrypted, with enlarged buffers and by default with real-time priority. The column "conntrackd" has
   \`DisableExternalCache\`. With the "external cache", its default, flows reach the standby's kernel only at a failover.
-- A column with a version has that release of raftwall, on the same Node.js. The sides run in turns, and "ratio" is the median of raftwall / release over these pairs, or the ratio of the means.
-- Figures are medians unless a mean or a total is named, with raftwall's range in brackets. All firewalls and the load share one machine, so times include the wait for a core.
+- The sides run in turns. Figures are medians unless a mean or a total is named, with raftwall's range in brackets. All firewalls and the load share one machine, so times include the wait for a core.
 - Compare figures only within a table. On a virtual machine, the same work can take 1.7 times as long a few hours later, and delays grow tenfold once the cores are full.
 
 [packages/bench](../../packages/bench/README.md) generates this page from [results.json](results.json), which has every run.
@@ -44,11 +43,13 @@ export function pageOf(benchmarks: readonly Benchmark[], results: Results): stri
     const runs = result ? ` Runs: ${result.runs}.` : '';
     return [
       `## ${benchmark.title}\n${benchmark.method}${runs}`,
-      tableOf(benchmark, result?.samples ?? {}, result?.release),
+      tableOf(benchmark, result?.samples ?? {}),
       ...own,
     ];
   });
-  return `${['# Performance', origin, introduction, ...sections].join('\n\n')}\n`;
+  const seconds = benchmarks.reduce((sum, { name }) => sum + (results[name]?.seconds ?? 0), 0);
+  const head = `${origin} All runs took ${Math.round(seconds / 60)} minutes.`;
+  return `${['# Performance', head, introduction, ...sections].join('\n\n')}\n`;
 }
 
 function commonest(texts: readonly string[]): string {
@@ -62,15 +63,17 @@ function originOf(result: Result | undefined): string {
   return `Commit ${commit ?? 'unknown'} on ${cpu}, ${cores} cores, Linux ${kernel}, Node.js ${node}.`;
 }
 
-/** A Markdown table, without the columns of sides that the benchmark lacks. */
+/** A Markdown table, without the columns of sides that the benchmark lacks. @param release the version of the side `release` */
 export function tableOf(benchmark: Benchmark, samples: Samples, release?: string): string {
-  const { rows, sides, showsRelease } = benchmark;
+  const { rows, sides } = benchmark;
   const columnOf = (side: Side, title: string): Column => ({
     title,
     cell: (row) => summary(row, valuesOf(row, samples[side])),
   });
-  const others = columns.filter(([side]) => sides.includes(side)).map((it) => columnOf(...it));
-  if (showsRelease && release !== undefined)
+  const others = columns
+    .filter(([side]) => sides.includes(side) || side in samples)
+    .map((it) => columnOf(...it));
+  if (samples.release !== undefined && release !== undefined)
     others.push(columnOf('release', release), ratioColumn(rows, samples));
   return [
     ['measurement', 'raftwall', ...others.map(({ title }) => title)],

@@ -50,9 +50,9 @@ describe('the search for an overload', () => {
     return rate > 60_000 ? null : { lostPercent: 100 * share, oldestQuery: 2_000 * share };
   }
 
-  it("finds each side's limit, and the rate at which the release loses a third", async () => {
+  it("finds each side's limit, and the rate at which the first side loses a third", async () => {
     expect(await findOverload(['raftwall', 'release', 'cache'], step)).toEqual({
-      rate: 30_000,
+      rate: 40_000,
       figures: {
         raftwall: { keptUp: 20_000 },
         release: { keptUp: 15_000 },
@@ -70,7 +70,8 @@ describe('the search for an overload', () => {
     expect(found.rate).toBe(30_000);
   });
 
-  it('fails without an overload', async () => {
-    await expect(findOverload(['cache'], step)).rejects.toThrow('lose a third');
+  it("ends at the source's limit, and fails without any rate", async () => {
+    expect((await findOverload(['cache'], step)).rate).toBe(60_000);
+    await expect(findOverload(['cache'], async () => null)).rejects.toThrow('lowest rate');
   });
 });

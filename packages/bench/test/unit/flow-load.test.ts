@@ -1,12 +1,6 @@
 import { ConntrackEntry, ConntrackStatus, Protocol } from '@raftwall/netlink';
 import { describe, expect, it } from 'vitest';
-import {
-  eventsPerFlow,
-  fillFlow,
-  flowNumber,
-  openMs,
-  type Step,
-} from '../../src/load/flow-plan.ts';
+import { fillFlow, flowNumber, openMs, type Step } from '../../src/load/flow-plan.ts';
 import { FlowSchedule } from '../../src/load/flow-schedule.ts';
 import { FlowSet } from '../../src/load/flow-set.ts';
 
@@ -76,7 +70,7 @@ describe('FlowSchedule', () => {
     expect(taken.get(101)!.map(({ kind }) => kind)).toEqual(['create', 'update', 'delete']);
     expect(schedule.isDone).toBe(true);
     const events = [...taken.values()].reduce((sum, steps) => sum + steps.length, 0);
-    expect(events / 40).toBe(eventsPerFlow);
+    expect(events / 40).toBe(5);
   });
 
   it('creates at an even pace, and not before the time', () => {

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Row } from '../../src/benchmark.ts';
 import { benchmarks } from '../../src/benchmarks/all.ts';
-import { cpu } from '../../src/benchmarks/cpu.ts';
 import { lone } from '../../src/benchmarks/lone.ts';
 import { packets } from '../../src/benchmarks/packets.ts';
+import { rate } from '../../src/benchmarks/rate.ts';
 import { withHeadlines } from '../../src/report/headline.ts';
 import { commitOf } from '../../src/report/machine.ts';
 import { pageOf, tableOf } from '../../src/report/page.ts';
@@ -15,7 +15,7 @@ import { someMachine } from '../support/some-machine.ts';
 
 function lineOf(row: Partial<Row>, ours: number[], theirs: number[]): string {
   const samples = { raftwall: ours.map((x) => ({ x })), conntrackd: theirs.map((x) => ({ x })) };
-  return tableOf({ ...cpu, rows: [{ key: 'x', title: 'x', ...row }] }, samples).split('\n')[2]!;
+  return tableOf({ ...rate, rows: [{ key: 'x', title: 'x', ...row }] }, samples).split('\n')[2]!;
 }
 
 function someCheckout(): { directory: string; readme: string } {
@@ -69,11 +69,13 @@ describe('the performance page', () => {
 
   it("keeps the other benchmarks' results", () => {
     const { directory } = someCheckout();
-    const old = { machine: someMachine, runs: 5, samples: {} };
-    writeFileSync(join(directory, 'results.json'), JSON.stringify({ wrk: old, mix: old }));
-    recordResults(benchmarks, { wrk: { ...old, runs: 3 } }, directory);
-    expect(readResults(directory)).toMatchObject({ wrk: { runs: 3 }, mix: { runs: 5 } });
-    expect(readFileSync(join(directory, 'README.md'), 'utf8')).toContain('Runs: 3.');
+    const old = { machine: someMachine, runs: 5, seconds: 90, samples: {} };
+    writeFileSync(join(directory, 'results.json'), JSON.stringify({ rate: old, mix: old }));
+    recordResults(benchmarks, { rate: { ...old, runs: 3 } }, directory);
+    expect(readResults(directory)).toMatchObject({ rate: { runs: 3 }, mix: { runs: 5 } });
+    expect(readFileSync(join(directory, 'README.md'), 'utf8')).toMatch(
+      /All runs took 3 minutes.*Runs: 3\./s,
+    );
   });
 
   it('has no commit outside a repository', () => {
@@ -90,7 +92,6 @@ describe("the README's figures", () => {
       'Replication delay',
       'CPU at 5,000',
       'Highest rate',
-      'Short HTTP',
       'CPU at rest',
       'Memory at rest',
       'Memory with',

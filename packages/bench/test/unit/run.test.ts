@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Benchmark, Sample, Side } from '../../src/benchmark.ts';
-import { cpu } from '../../src/benchmarks/cpu.ts';
 import { large } from '../../src/benchmarks/large.ts';
-import { parseWrk } from '../../src/benchmarks/wrk.ts';
+import { rate as highest } from '../../src/benchmarks/rate.ts';
+import { parseWrk } from '../../src/lab/wrk.ts';
 import { arrivals } from '../../src/load/packet-plan.ts';
 import { RateSearch, type RateStep } from '../../src/load/rate-search.ts';
 import { parseOptions } from '../../src/options.ts';
@@ -11,9 +11,9 @@ import { runInTurns } from '../../src/run.ts';
 
 describe('options', () => {
   it('record only the default method', () => {
-    expect(parseOptions(cpu, []).isRecorded).toBe(true);
-    expect(parseOptions(cpu, ['--runs=1']).isRecorded).toBe(false);
-    expect(parseOptions(cpu, ['--runs=3', '--record']).isRecorded).toBe(true);
+    expect(parseOptions(highest, []).isRecorded).toBe(true);
+    expect(parseOptions(highest, ['--runs=1']).isRecorded).toBe(false);
+    expect(parseOptions(highest, ['--runs=3', '--record']).isRecorded).toBe(true);
   });
 
   it('choose cases, and an optional side only by name', () => {
@@ -27,7 +27,7 @@ describe('options', () => {
   it.each(['--runs=0', '--rate=x', '--side=sync', '--case=pair', '--flows=1', '--record --rate=1'])(
     'refuse %s',
     (text) => {
-      expect(() => parseOptions(cpu, text.split(' '))).toThrow();
+      expect(() => parseOptions(highest, text.split(' '))).toThrow();
     },
   );
 });
@@ -38,13 +38,13 @@ it('sides take turns, unless one call returns all runs', async () => {
     order.push(side);
     return side === 'cache' ? [{}, {}] : {};
   };
-  await runInTurns({ ...cpu, measure }, parseOptions(cpu, ['--runs=2']));
+  await runInTurns({ ...highest, measure }, parseOptions(highest, ['--runs=2']));
   expect(order.join(' ')).toBe('raftwall conntrackd cache conntrackd raftwall');
 });
 
 it('runs have the rate that was found, unless one is given', async () => {
   const benchmark: Benchmark = {
-    ...cpu,
+    ...highest,
     sides: ['cache'],
     findRate: async () => ({ rate: 7, figures: { cache: { keptUp: 5 } } }),
     measure: async (_, { rate }) => ({ rate: rate! }),

@@ -1,59 +1,15 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { plan, waitFor } from '@raftwall/lab';
-import type { Benchmark, Options, Sample, Side } from '../benchmark.ts';
-import { unprotectedFlows } from '../lab/flows.ts';
-import { Lab } from '../lab/lab.ts';
+import type { Lab } from './lab.ts';
 
 const connections = 32;
-const measuredSeconds = 4;
 
-export const wrk: Benchmark = {
-  name: 'wrk',
-  title: 'Short HTTP connections',
-  method: `wrk runs ${connections} connections at a time to nginx through SNAT, each with one request, for ${measuredSeconds} s after a warm-up.`,
-  rows: [
-    { key: 'perSecond', title: '`async`: connections a second' },
-    {
-      key: 'perSecond',
-      side: 'sync',
-      title: '`sync`: connections a second',
-    },
-    {
-      key: 'unprotected',
-      side: 'sync',
-      title: '`sync`: released unprotected, all runs',
-      isTotal: true,
-    },
-  ],
-  sides: ['raftwall', 'sync', 'release', 'conntrackd', 'cache'],
-  settings: ['seconds', 'warm-up'],
-  measure: (side, options) =>
-    Lab.use(side, { ...options, needsVips: true }, (lab) => measure(lab, side, options)),
-};
-
-async function measure(lab: Lab, side: Side, options: Options): Promise<Sample> {
-  await startNginx(lab);
-  // conntrackd gets the same warm-up, because ports that are used again cost more.
-  await runWrk(lab, options['warm-up'] ?? 3);
-  const { value, activeUs, standbyUs } = await lab.observe('wrk', () =>
-    runWrk(lab, options.seconds ?? measuredSeconds),
-  );
-  lab.assertNoFailover();
-  return {
-    ...value,
-    activeUsPerFlow: activeUs / value.requests,
-    standbyUsPerFlow: standbyUs / value.requests,
-    ...(side === 'sync'
-      ? { unprotected: unprotectedFlows(await lab.active.raftwall.status()) }
-      : {}),
-  };
-}
-
+/** Each connection has one request. */
 export async function runWrk(
   lab: Lab,
   seconds: number,
-  flags: readonly string[] = ['-t1'],
+  flags: readonly string[],
 ): Promise<WrkReport> {
   const args = [
     ...flags,
