@@ -39,7 +39,7 @@ async function witnessOf(peers: Record<string, Partial<Profile> | null>) {
   const members = Object.keys(peers).map((id) => ({ id, reachable: true }));
   comparison.onStatus({ node: 'w', active: 'fw1', members }, (id) => id);
   await compare();
-  return compare;
+  return Object.assign(compare, { comparison });
 }
 
 const tables = { 'iptables nat': 'a' };
@@ -60,6 +60,17 @@ it('a difference ends as soon as the rules are equal, although a reload goes on'
   expect(await compare()).toMatchObject([difference]);
   peers.fw2.tables = tables;
   expect(await compare()).toEqual([]);
+});
+
+it('a planned move waits for a change that may have removed a difference', async () => {
+  const peers = { fw1: { tables }, fw2: { tables: {}, isChanging: false } };
+  const compare = await witnessOf(peers);
+  const hasCompared = () => compare().then(() => compare.comparison.hasCompared('fw2'));
+  expect(await hasCompared()).toBe(true);
+  peers.fw2.isChanging = true;
+  expect(await hasCompared()).toBe(false);
+  peers.fw2.tables = tables;
+  expect(await hasCompared()).toBe(true);
 });
 
 it('a difference during a reload is pending at once, and an error if it lasts', async () => {

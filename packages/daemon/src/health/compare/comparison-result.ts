@@ -8,10 +8,17 @@ export class ComparisonResult {
   /** The members that have a result. */
   members: readonly string[] = [];
   readonly #settling = new Settling();
+  #isSettled = true;
+
+  /** A difference of the rules stays in `problems` while a firewall lists a change, although that change may have removed it. */
+  get mayBeOutdated(): boolean {
+    return !this.#isSettled && this.problems.some(dependsOnListings);
+  }
 
   /** @param isComparable all digests were made in the same way @returns whether the result is final for these profiles */
   update(found: readonly Problem[], profiles: Profiles, isComparable: boolean): boolean {
     const stage = this.#settling.advance(profiles, isComparable);
+    this.#isSettled = stage === 'settled';
     const listed = [...profiles.keys()].filter((id) => !profiles.get(id)!.isListing);
     const newRisks = found.filter(
       (it) => problemKinds[it.code as HealthCode].risksSessions && !hasCode(this.problems, it),

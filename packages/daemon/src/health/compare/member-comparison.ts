@@ -103,7 +103,7 @@ export class MemberComparison implements Comparison {
   }
 
   hasCompared(member: string): boolean {
-    return this.#result.members.includes(member);
+    return this.#result.members.includes(member) && !this.#result.mayBeOutdated;
   }
 
   get #pending(): string[] {
