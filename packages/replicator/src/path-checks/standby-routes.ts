@@ -47,7 +47,10 @@ export class StandbyRoutes {
   }
 
   get gaps(): Gap[] {
-    return this.#comparisons.flatMap((it) => (it.kind === 'worse' ? it.gaps : []));
+    return [...this.#known.values()].flatMap(({ queries, comparison }) => {
+      const hasRoute = (): boolean => queries.every((it) => this.#network.route(it) !== 'no-route');
+      return comparison.kind === 'worse' ? comparison.gaps.map((it) => ({ ...it, hasRoute })) : [];
+    });
   }
 
   get ownGateways(): OwnGateway[] {
@@ -93,7 +96,10 @@ export class StandbyRoutes {
       if (comparison.kind === 'worse' && isAfterLoss) comparison = { kind: 'unknown' };
       if (this.#known.size < pathsMax)
         this.#known.set(id, { queries, legs, comparison, atMs: nowMs });
-      if (comparison.kind === 'better') found.better.push(id);
+      if (comparison.kind === 'better') {
+        found.better.push(id);
+        found.present.push(partName.route(comparison.kept));
+      }
       if (comparison.kind === 'equal') found.present.push(...comparison.present);
       if (comparison.kind === 'worse' && comparison.finding?.state === 'fails') {
         found.worse.push(id);

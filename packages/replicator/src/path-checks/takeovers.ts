@@ -47,6 +47,8 @@ export interface Gap {
   readonly network: string | null;
   /** The standby has the interface, and only must not probe there. */
   readonly isPresent?: boolean;
+  /** Asks the kernel whether it routes the path now. */
+  readonly hasRoute?: () => boolean;
 }
 
 /** A part that arrives within this time after a takeover has the origin `role`. */
@@ -137,6 +139,8 @@ export class Takeovers {
   #newcomer: Origin = 'unseen';
   /** The gaps from before the takeover that traffic has not proven yet. */
   #gaps: readonly Gap[] = [];
+  /** Those of them that had no route when a host last answered. */
+  readonly #unrouted = new WeakSet<Gap>();
   #arrivedAfterMs: number | undefined;
   #reads = 0;
 
@@ -210,14 +214,21 @@ export class Takeovers {
     return this.#role === 'master' && isEarly && this.#gaps.some(isMissing);
   }
 
-  /** Marks the gaps as proven on whose interface and network one of these hosts has answered traffic. */
+  /**
+   * Marks the gaps as proven on whose interface and network one of these hosts has answered traffic.
+   * The route must be there too: every neighbor lies in the network of a default route, and answers without it.
+   */
   onAnswers(hosts: readonly Neighbor[], nowMs: number): void {
-    if (this.#role !== 'master' || hosts.length === 0) return;
-    const isProven = ({ link, network }: Gap): boolean => {
-      const index = new NetworkIndex(network === null ? [] : [[network, true]]);
-      return hosts.some((it) => it.link === link && (!network || index.findText(it.address)));
-    };
-    const proven = this.#gaps.filter(isProven);
+    for (const gap of this.#gapsAnsweredBy(hosts)) {
+      if (gap.hasRoute?.() === false) this.#unrouted.add(gap);
+      else this.#unrouted.delete(gap);
+    }
+    this.onLastAnswers(hosts, nowMs);
+  }
+
+  /** The same when the role has ended. A notify script may have removed the routes by then, so their last check counts. */
+  onLastAnswers(hosts: readonly Neighbor[], nowMs: number): void {
+    const proven = this.#gapsAnsweredBy(hosts).filter((it) => !this.#unrouted.has(it));
     this.#gaps = this.#gaps.filter((it) => !proven.includes(it));
     for (const name of proven.flatMap((it) => it.names)) this.#proven.add(name);
     if (proven.length > 0) this.#isChanged = true;
@@ -235,6 +246,14 @@ export class Takeovers {
       origins: [...this.#origins],
       proven: [...this.#proven],
       ...(arrivedAfterMs !== undefined && { arrivedAfterMs }),
+    });
+  }
+
+  #gapsAnsweredBy(hosts: readonly Neighbor[]): Gap[] {
+    if (this.#role !== 'master' || hosts.length === 0) return [];
+    return this.#gaps.filter(({ link, network }) => {
+      const index = new NetworkIndex(network === null ? [] : [[network, true]]);
+      return hosts.some((it) => it.link === link && (!network || index.findText(it.address)));
     });
   }
 

@@ -49,7 +49,7 @@ export class TrafficEvidence {
     const gaps = (): Gap[] => [...routeGaps(), ...linkGaps(neighbors.links.values())];
     // A drill may give the role back before the next round has read the answers.
     const unproven = hasRole ? [] : takeovers.unprovenLinks(nowMs);
-    if (unproven.length > 0) takeovers.onAnswers(network.answers(unproven), nowMs);
+    if (unproven.length > 0) takeovers.onLastAnswers(network.answers(unproven), nowMs);
     takeovers.setRole(hasRole ? 'master' : standbyRole, gaps, nowMs);
     takeovers.advance(nowMs);
   }

@@ -130,3 +130,16 @@ it('answered traffic proves a gap, until the next takeover', async () => {
   await firewall.be('master', 1_000, [gap]);
   expect(firewall.takeovers.ownOrigin(name)).toBeUndefined();
 });
+
+it("a neighbor's answer proves no default route that the firewall lacks", async () => {
+  const firewall = new Firewall().start();
+  const neighbor = [{ link: 'wan', address: '192.0.2.1' }];
+  await firewall.be('backup', 2_000);
+  await firewall.be('master', 1_000, [{ ...gap, hasRoute: () => firewall.routes.length > 0 }]);
+  firewall.takeovers.onAnswers(neighbor, firewall.nowMs);
+  firewall.takeovers.onLastAnswers(neighbor, firewall.nowMs);
+  expect(firewall.takeovers.ownOrigin(name)).toBeUndefined();
+  firewall.routes = [route];
+  firewall.takeovers.onAnswers(neighbor, firewall.nowMs);
+  expect(firewall.takeovers.ownOrigin(name)).toBe('proven');
+});
