@@ -180,7 +180,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
     site: 'async-long-faults',
-    seed: 475,
+    seed: 61,
   },
   {
     guard: 'a resync that a snapshot interrupts proves nothing',
@@ -199,7 +199,7 @@ export const removedGuards: readonly RemovedGuard[] = [
       condition('site-plan.ts', '[4, 4_096]', '[4]'),
     ],
     found: /readiness/,
-    seed: 50,
+    seed: 9,
   },
   {
     guard: 'a former MASTER proves its readiness again',
@@ -208,7 +208,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
     site: 'async-pair-reuse',
-    seed: 419,
+    seed: 70,
   },
   {
     guard: 'a second MASTER does not become ready',
@@ -224,20 +224,20 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /readiness/,
     site: 'async-mixed',
-    seed: 23,
+    seed: 41,
   },
   {
     guard: 'a standby creates new flows before they are committed',
     patches: [patch('data-thread/peer-records.ts', '!options.applier.writesKernel ||', 'true ||')],
     found: /survival|the table lacks/,
-    seed: 10,
+    seed: 1,
   },
   {
     guard: 'a standby reports the flows that it forwards',
     patches: [patch('data-thread/local-events.ts', 'portId === 0 &&', 'false &&')],
     found: /forwarding|survival|recovery|no return/,
     site: 'routed',
-    seed: 1,
+    seed: 2,
   },
   {
     guard: 'the firewall that saw the SYN leaves SYN_SENT before the SYN-ACK passes',
@@ -268,7 +268,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('data-thread/commits.ts', 'else if (!known.isLogged) continue;')],
     found: /opening|forwarding|survival|recovery|no return/,
     site: 'hasty',
-    seed: 10,
+    seed: 2,
   },
   {
     guard: 'a held reply waits for the kernels or the commit',
@@ -296,7 +296,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('health/facts/traffic.ts', 'rowOf(it).blocksTakeover', 'false')],
     found: /safe verdict/,
     site: 'verdict',
-    seed: 129,
+    seed: 47,
   },
   {
     guard: 'a safe verdict needs a proof',
@@ -306,14 +306,14 @@ export const removedGuards: readonly RemovedGuard[] = [
     ],
     found: /safe verdict/,
     site: 'verdict',
-    seed: 99,
+    seed: 15,
   },
   {
     guard: 'a daemon reports its stop',
     patches: [patch('health/facts/own-plans.ts', 'if (this.#isStopping)', 'if (false)')],
     found: /planned work|safe verdict/,
     site: 'verdict',
-    seed: 2,
+    seed: 11,
   },
   {
     guard: 'a drain is a planned change',
@@ -329,13 +329,13 @@ export const removedGuards: readonly RemovedGuard[] = [
     patches: [patch('health/judge/plans.ts', 'isAmong(problem, it.codes, it.reasons)', 'true')],
     found: /lasting fault/,
     site: 'verdict',
-    seed: 13,
+    seed: 3,
   },
   {
     guard: 'a member reports the problems of its host',
     patches: [patch('health/report.ts', 'kindOf(code)?.isShared', 'false')],
     found: /lasting fault/,
     site: 'verdict',
-    seed: 49,
+    seed: 4,
   },
 ];
