@@ -29,12 +29,15 @@ export function parseOptions(benchmark: Benchmark, args: readonly string[]): Req
     wanted: readonly string[],
   ): Name[] => {
     const chosen = known.filter((it) => wanted.includes(it));
-    if (chosen.length < wanted.length)
-      throw new Error(`The ${kind} of ${benchmark.name} are: ${known.join(', ') || 'none'}.`);
+    const unknown = wanted.find((it) => !chosen.includes(it as Name));
+    if (unknown !== undefined) {
+      const hint = known.length > 0 ? `It has: ${known.join(', ')}.` : `It has no ${kind}s.`;
+      throw new Error(`${benchmark.name} has no ${kind} "${unknown}". ${hint}`);
+    }
     return chosen;
   };
-  const sides = choose('sides', [...benchmark.sides, ...optionalSides], side ?? benchmark.sides);
-  const cases = choose('cases', allCases, named ?? allCases);
+  const sides = choose('side', [...benchmark.sides, ...optionalSides], side ?? benchmark.sides);
+  const cases = choose('case', allCases, named ?? allCases);
   if (record && Object.keys(values).some((name) => name !== 'record' && name !== 'runs')) {
     throw new Error('--record allows only --runs, because the page describes the default method.');
   }

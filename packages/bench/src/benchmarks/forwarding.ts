@@ -22,8 +22,8 @@ const pair = { firewalls: 2, rules: { extra: pingRules } };
 export const forwarding: Benchmark = {
   name: 'forwarding',
   title: 'Forwarded packets',
-  method: `Every side is a pair with idle flows. Both daemons share one core with the receive queue of the firewall's inner port.
-A ping passes every ${pingIntervalMs} ms from the other core, for ${defaultSeconds} s with each number of flows. raftwall then does a full resync, during which the pings count too.
+  method: `Every side is a pair with idle flows. The daemons of both firewalls share one core with the receive queue of the firewall's inner port.
+A ping passes every ${pingIntervalMs} ms from the other core, by default for ${defaultSeconds} s with each number of flows. raftwall then does a full resync, during which the pings count too.
 Last, the pings stop, and iperf3 sends one TCP stream for ${throughput.seconds} s, beside ${figure(throughput.flowsPerSecond)} new flows a second through ctnetlink.`,
   rows: [
     ...sizes.map((flows) => ({

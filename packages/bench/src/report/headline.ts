@@ -30,6 +30,16 @@ const headlines: readonly Headline[] = [
   },
   { name: 'pause', key: 'pause', title: 'Pause with fast failover, ms' },
   { name: 'delay', key: 'warmP50', title: 'Replication delay at 5,000 flows/s, ms' },
+  {
+    name: 'forwarding',
+    key: 'longest@200000',
+    title: 'Forwarded packets beside 200,000 flows: longest round trip, ms',
+  },
+  {
+    name: 'forwarding',
+    key: 'throughput',
+    title: "Forwarded packets on the daemons' core: throughput, Gbit/s",
+  },
   { name: 'packets', key: 'active@500', title: 'CPU at 500 flows/s: active, µs per flow' },
   { name: 'packets', key: 'standby@500', title: 'CPU at 500 flows/s: standby, µs per flow' },
   { name: 'packets', key: 'active@5000', title: 'CPU at 5,000 flows/s: active, µs per flow' },

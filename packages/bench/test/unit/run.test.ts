@@ -24,6 +24,12 @@ describe('options', () => {
     });
   });
 
+  it('name a side that the benchmark lacks', () => {
+    expect(() => parseOptions(large, ['--side=cache'])).toThrow(
+      'large has no side "cache". It has: raftwall, release.',
+    );
+  });
+
   it.each(['--runs=0', '--rate=x', '--side=sync', '--case=pair', '--flows=1', '--record --rate=1'])(
     'refuse %s',
     (text) => {
