@@ -99,6 +99,7 @@ async function startDataThread(
   const queueKeeper = new QueueKeeper(holdsArrivals, { logger, onFailure, thread });
   stops.push(() => queueKeeper.stop());
   await queueKeeper.follow(config);
+  kernel.noteNewEntries();
   const post = (message: ToDataThread): void => {
     if (message.kind === 'settings') thread.setPeers(message.settings.peers);
     thread.post(message);

@@ -76,6 +76,11 @@ export class HostKernel {
     this.#excuseAllWindows();
   }
 
+  /** Entries that are created from now on are found without a walk of the table. @throws {NetlinkError} */
+  noteNewEntries(): void {
+    this.#smallTable.listen();
+  }
+
   /** Logs a warning if the kernel granted less than is configured. */
   checkEventBuffer(grantedBytes: number): void {
     if (grantedBytes >= this.#options.eventBufferBytes) return;

@@ -44,7 +44,7 @@ export class SmallTable {
   readonly #batch = new CommandBatch();
   readonly #ring = DatagramRing.allocate(64, eventBytesMax);
   /** It is open only while the table is small, so that a busy firewall does not pay for a copy of each event. */
-  #events: NetlinkSocket | null;
+  #events: NetlinkSocket | null = null;
   /** Of the entries that the kernel may have. */
   #keys = new Map<string, ConntrackEntry>();
   #isClosed = false;
@@ -55,7 +55,11 @@ export class SmallTable {
     this.#sysctls = new ConntrackSysctls(place);
     this.#commands = new CommandSocket({ ...place, batchMessagesMax: entriesMax });
     this.#ring.prepareWriter();
-    this.#events = this.#subscribe();
+  }
+
+  /** Takes the keys of new entries from now on. The first `read` does that too. @throws {NetlinkError} */
+  listen(): void {
+    this.#events ??= this.#subscribe();
   }
 
   /** Of the events that the padding causes. */
@@ -80,7 +84,7 @@ export class SmallTable {
       this.#forget();
       return await dumper.dump({}, onPage, rest);
     }
-    this.#events ??= this.#subscribe();
+    this.listen();
     for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
       this.#readEvents();
       if (!(await this.#findsAll())) continue;

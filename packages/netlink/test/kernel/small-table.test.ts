@@ -15,6 +15,7 @@ beforeEach(() => {
   kernel = new KernelClient(namespace.path);
   dumper = new Dumper({ namespace: namespace.path }, { metrics: null });
   table = new SmallTable({ namespace: namespace.path });
+  table.listen();
 });
 
 afterEach(async () => {
