@@ -162,7 +162,7 @@ describe('layers', () => {
       ({ path, text }) => path.includes('replicator/src/') && /\bas Command\b/.test(text),
     );
     expect(makers.map(({ path }) => path)).toEqual([
-      'packages/replicator/src/data-thread/planner/plan.ts',
+      'packages/replicator/src/replication/data-thread/planner/plan.ts',
     ]);
   });
 
@@ -172,7 +172,7 @@ describe('layers', () => {
         name === '@raftwall/replicator' && /(kernel\.execute|\.newBatch)\(/.test(text),
     );
     expect(writers.map(({ path }) => path)).toEqual([
-      'packages/replicator/src/data-thread/flow-batch.ts',
+      'packages/replicator/src/replication/data-thread/flow-batch.ts',
     ]);
   });
 

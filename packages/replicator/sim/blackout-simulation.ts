@@ -1,5 +1,5 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
-import { isClosedTcp, isOpenTcp } from '../src/flows/tcp-tracking.ts';
+import { isClosedTcp, isOpenTcp } from '../src/replication/flows/tcp-tracking.ts';
 import type { Connection } from './connection.ts';
 import type { Machine } from './machine.ts';
 import { unrecovered } from './recovery.ts';

@@ -1,9 +1,9 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall/netlink/constants';
-import { parseAddress } from '../src/flows/address.ts';
-import { copyOfFlow } from '../src/flows/packed-flows.ts';
-import { isClosedTcp, isReplied } from '../src/flows/tcp-tracking.ts';
-import { KernelEventKind } from '../src/ports.ts';
+import { parseAddress } from '../src/base/address.ts';
+import { KernelEventKind } from '../src/base/ports.ts';
+import { copyOfFlow } from '../src/replication/flows/packed-flows.ts';
+import { isClosedTcp, isReplied } from '../src/replication/flows/tcp-tracking.ts';
 import { type ConntrackModel, type Entry, originalKeyOf, replyKeyOf } from './conntrack-model.ts';
 import { simTimeouts } from './sim-kernel.ts';
 import { vipOf } from './site-plan.ts';

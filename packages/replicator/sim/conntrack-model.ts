@@ -5,10 +5,10 @@ import {
   type FlowRecord,
 } from '@raftwall/flow-table';
 import { ConntrackStatus, ConntrackTcpFlag, Protocol, TcpState } from '@raftwall/netlink/constants';
-import { ipv4Word } from '../src/flows/ipv4-set.ts';
-import { mergeFlow } from '../src/flows/merge-flow.ts';
-import { copyOfFlow } from '../src/flows/packed-flows.ts';
-import { type Clock, Errno, KernelEventKind, syntheticDestination } from '../src/ports.ts';
+import { type Clock, Errno, KernelEventKind, syntheticDestination } from '../src/base/ports.ts';
+import { ipv4Word } from '../src/replication/flows/ipv4-set.ts';
+import { mergeFlow } from '../src/replication/flows/merge-flow.ts';
+import { copyOfFlow } from '../src/replication/flows/packed-flows.ts';
 
 /** One entry of the table. */
 export interface Entry {

@@ -5,11 +5,16 @@ import {
   OperationReader,
 } from '@raftwall/flow-table';
 import { EntryType, type Entry as LogEntry } from 'raft-ts';
-import { isReplied } from '../src/flows/tcp-tracking.ts';
-import { isEstablishedTcp } from '../src/kernel/entry-timeouts.ts';
-import { type BatchCommand, type Command, CommandKind, decodeCommand } from '../src/log/command.ts';
-import { replicationDefaults } from '../src/options.ts';
-import type { Consensus, Outcome } from '../src/ports.ts';
+import { replicationDefaults } from '../src/base/options.ts';
+import type { Consensus, Outcome } from '../src/base/ports.ts';
+import {
+  type BatchCommand,
+  type Command,
+  CommandKind,
+  decodeCommand,
+} from '../src/cluster/log/command.ts';
+import { isReplied } from '../src/replication/flows/tcp-tracking.ts';
+import { isEstablishedTcp } from '../src/replication/kernel/entry-timeouts.ts';
 import type { Connection } from './connection.ts';
 import { type Entry, originalKeyOf } from './conntrack-model.ts';
 import { NoReturn } from './no-return.ts';

@@ -1,4 +1,4 @@
-import type { VrrpPriority, VrrpState } from '../src/ports.ts';
+import type { VrrpPriority, VrrpState } from '../src/base/ports.ts';
 import type { NetworkModel } from './paths/network-model.ts';
 import type { SimProcess } from './sim-process.ts';
 import type { World } from './world.ts';

@@ -1,4 +1,4 @@
-import type { ReplicationOptions } from '../src/options.ts';
+import type { ReplicationOptions } from '../src/base/options.ts';
 
 const afterMs = 1_000;
 /** A delayed flow is replicated 2 % late at most, and then looked up. */

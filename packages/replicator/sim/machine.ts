@@ -1,5 +1,5 @@
 import { MemoryLogStore, MemorySnapshotStore, type SimNetwork } from 'raft-ts/testing';
-import { formatAddress } from '../src/flows/address.ts';
+import { formatAddress } from '../src/base/address.ts';
 import { ConntrackModel } from './conntrack-model.ts';
 import { VrrpInstance, type VrrpSegment } from './keepalived-model.ts';
 import { NetworkModel } from './paths/network-model.ts';

@@ -1,5 +1,5 @@
-import { RefusalError } from '../src/errors.ts';
-import type { MemberChange } from '../src/ports.ts';
+import { RefusalError } from '../src/base/errors.ts';
+import type { MemberChange } from '../src/base/ports.ts';
 import { Machine } from './machine.ts';
 import type { Site } from './site.ts';
 import { addressOf } from './site-plan.ts';

@@ -1,5 +1,5 @@
 import { FlowRecord } from '@raftwall/flow-table';
-import { isClosedTcp, isReplied } from '../src/flows/tcp-tracking.ts';
+import { isClosedTcp, isReplied } from '../src/replication/flows/tcp-tracking.ts';
 import { originalKeyOf, replyKeyOf } from './conntrack-model.ts';
 import type { Machine } from './machine.ts';
 import type { Site } from './site.ts';

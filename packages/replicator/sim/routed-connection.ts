@@ -1,7 +1,7 @@
 import { ConntrackStatus, ConntrackTcpFlag, TcpState } from '@raftwall/netlink/constants';
-import { replyKeyOf } from '../src/flows/flow-place.ts';
-import { isClosedTcp } from '../src/flows/tcp-tracking.ts';
-import { KernelEventKind } from '../src/ports.ts';
+import { KernelEventKind } from '../src/base/ports.ts';
+import { replyKeyOf } from '../src/replication/flows/flow-place.ts';
+import { isClosedTcp } from '../src/replication/flows/tcp-tracking.ts';
 import { Connection } from './connection.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import { simTimeouts } from './sim-kernel.ts';

@@ -1,5 +1,5 @@
 import { TcpState } from '@raftwall/netlink/constants';
-import { isClosingTcp } from '../src/flows/flow-progress.ts';
+import { isClosingTcp } from '../src/replication/flows/flow-progress.ts';
 import type { Entry } from './conntrack-model.ts';
 import type { Machine } from './machine.ts';
 import { outsidePromise } from './promise.ts';

@@ -1,4 +1,4 @@
-import { strayMs } from '../src/relay/forwarding.ts';
+import { strayMs } from '../src/replication/relay/forwarding.ts';
 import { type Fault, matrixFaults, otherFaults } from './faults.ts';
 import { operations } from './operations.ts';
 import { expiredEntry, unrecovered } from './recovery.ts';

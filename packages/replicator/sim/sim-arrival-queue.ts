@@ -1,4 +1,4 @@
-import type { ArrivalQueue, HeldReply } from '../src/ports.ts';
+import type { ArrivalQueue, HeldReply } from '../src/base/ports.ts';
 import type { Host } from './sim-host.ts';
 import type { SimProcess } from './sim-process.ts';
 

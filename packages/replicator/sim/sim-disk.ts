@@ -1,5 +1,5 @@
-import type { LocalDisk } from '../src/ports.ts';
-import { pause } from '../src/tasks.ts';
+import type { LocalDisk } from '../src/base/ports.ts';
+import { pause } from '../src/base/tasks.ts';
 import type { Host } from './sim-host.ts';
 import type { SimProcess } from './sim-process.ts';
 

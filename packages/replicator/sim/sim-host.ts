@@ -1,7 +1,7 @@
 import type { CheckpointPosition, FlowFields } from '@raftwall/flow-table';
 import type { Entry as LogEntry } from 'raft-ts';
 import type { MemoryLogStore, MemorySnapshotStore, SimNetwork } from 'raft-ts/testing';
-import type { Consensus, Outcome, Stamp, StoredTenures } from '../src/ports.ts';
+import type { Consensus, Outcome, Stamp, StoredTenures } from '../src/base/ports.ts';
 import type { Problem } from '../src/views/health.ts';
 import type { ConntrackModel, Entry } from './conntrack-model.ts';
 import type { VrrpInstance } from './keepalived-model.ts';

@@ -1,8 +1,5 @@
 import { FlowAttribute, type FlowFields, type FlowRecord } from '@raftwall/flow-table';
 import type { Random } from 'raft-ts/testing';
-import { isClosingTcp } from '../src/flows/flow-progress.ts';
-import { copyOfFlow } from '../src/flows/packed-flows.ts';
-import { isReplied } from '../src/flows/tcp-tracking.ts';
 import type {
   Clock,
   FlowTimeouts,
@@ -13,9 +10,12 @@ import type {
   KernelHooks,
   LookupBy,
   PageReader,
-} from '../src/ports.ts';
-import { Errno, KernelEventKind } from '../src/ports.ts';
-import { pause } from '../src/tasks.ts';
+} from '../src/base/ports.ts';
+import { Errno, KernelEventKind } from '../src/base/ports.ts';
+import { pause } from '../src/base/tasks.ts';
+import { isClosingTcp } from '../src/replication/flows/flow-progress.ts';
+import { copyOfFlow } from '../src/replication/flows/packed-flows.ts';
+import { isReplied } from '../src/replication/flows/tcp-tracking.ts';
 import {
   type ConntrackModel,
   type Entry,

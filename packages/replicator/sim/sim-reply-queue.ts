@@ -1,5 +1,5 @@
-import { copyOfFlow } from '../src/flows/packed-flows.ts';
-import type { HeldReply, ReplyQueue } from '../src/ports.ts';
+import type { HeldReply, ReplyQueue } from '../src/base/ports.ts';
+import { copyOfFlow } from '../src/replication/flows/packed-flows.ts';
 import type { Entry, HoldReply } from './conntrack-model.ts';
 import type { Host } from './sim-host.ts';
 import type { SimProcess } from './sim-process.ts';

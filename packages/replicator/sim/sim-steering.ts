@@ -1,11 +1,11 @@
-import { bucketCount, noOwner } from '../src/log/steering-map.ts';
-import { FrameKind, frameFields } from '../src/steering/frames.ts';
+import { bucketCount, noOwner } from '../src/cluster/log/steering-map.ts';
+import { FrameKind, frameFields } from '../src/replication/steering/frames.ts';
 import {
   type SteeringKernel,
   type SteeringLink,
   type SteeringRules,
   uncomparedGateways,
-} from '../src/steering/port.ts';
+} from '../src/replication/steering/port.ts';
 import { numberOf } from './site-plan.ts';
 import type { World } from './world.ts';
 

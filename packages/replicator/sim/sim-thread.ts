@@ -1,7 +1,10 @@
 import type { Random } from 'raft-ts/testing';
-import { DataLoop, type DataPorts } from '../src/data-thread/data-loop.ts';
-import type { DataChannel, FromDataThread } from '../src/data-thread/messages/channel.ts';
-import type { DataSetup } from '../src/data-thread/setup.ts';
+import { DataLoop, type DataPorts } from '../src/replication/data-thread/data-loop.ts';
+import type {
+  DataChannel,
+  FromDataThread,
+} from '../src/replication/data-thread/messages/channel.ts';
+import type { DataSetup } from '../src/replication/data-thread/setup.ts';
 
 const delayMsMax = 0.5;
 /** Either thread is sometimes busy for longer. */

@@ -1,7 +1,6 @@
 import { Protocol } from '@raftwall/netlink/constants';
 import { type RaftNodeOptions, timingProfiles } from 'raft-ts';
 import type { Random } from 'raft-ts/testing';
-import type { CacheSizes } from '../src/data-thread/setup.ts';
 import {
   activityDefaults,
   applierDefaults,
@@ -14,7 +13,8 @@ import {
   replicationDefaults,
   roomDefaults,
   type VrrpMode,
-} from '../src/options.ts';
+} from '../src/base/options.ts';
+import type { CacheSizes } from '../src/replication/data-thread/setup.ts';
 import { lossyRules } from './lossy-modes.ts';
 import { simTimeouts } from './sim-kernel.ts';
 import type { SiteKind } from './site-kinds.ts';

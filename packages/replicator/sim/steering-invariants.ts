@@ -1,4 +1,4 @@
-import { bucketCount } from '../src/log/steering-map.ts';
+import { bucketCount } from '../src/cluster/log/steering-map.ts';
 import type { Fault } from './faults.ts';
 import type { Machine } from './machine.ts';
 import type { Site } from './site.ts';

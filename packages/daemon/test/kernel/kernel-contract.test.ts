@@ -8,8 +8,6 @@ import { TestRouter } from '../../../netlink/test/support/namespace.ts';
 import { Connection } from '../../../replicator/sim/connection.ts';
 import { ConntrackModel } from '../../../replicator/sim/conntrack-model.ts';
 import { SimKernel } from '../../../replicator/sim/sim-kernel.ts';
-import { copyOfFlow } from '../../../replicator/src/flows/packed-flows.ts';
-import { isSuspectDestroy } from '../../../replicator/src/kernel/entry-timeouts.ts';
 import {
   type Clock,
   Errno,
@@ -17,7 +15,9 @@ import {
   type KernelBatch,
   KernelEventKind,
   type LookupBy,
-} from '../../../replicator/src/ports.ts';
+} from '../../../replicator/src/base/ports.ts';
+import { copyOfFlow } from '../../../replicator/src/replication/flows/packed-flows.ts';
+import { isSuspectDestroy } from '../../../replicator/src/replication/kernel/entry-timeouts.ts';
 import type { InjectBatch } from '../../src/data-thread/inject-batch.ts';
 import { NetlinkKernel } from '../../src/testing/netlink-kernel.ts';
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { SystemClock } from 'raft-ts';
-import { PeerCalls } from '../../../replicator/src/calls/peer-calls.ts';
+import { PeerCalls } from '../../../replicator/src/cluster/calls/peer-calls.ts';
 
 /** The calls of members that all reach each other. Any other member is unreachable. @param sent gets each message */
 export function linkedCalls(

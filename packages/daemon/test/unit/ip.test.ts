@@ -2,7 +2,7 @@ import { SocketAddress } from 'node:net';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { formatAddress as netlinkText } from '../../../netlink/src/socket/ip-address.ts';
-import * as replicator from '../../../replicator/src/flows/address.ts';
+import * as replicator from '../../../replicator/src/base/address.ts';
 import {
   canonicalIp,
   isGroupAddress,

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import {
   ownFeatureLevel,
   previousFeatureLevel,
-} from '../../../replicator/src/log/feature-level.ts';
+} from '../../../replicator/src/cluster/log/feature-level.ts';
 import type { NodeStatus } from '../../../replicator/src/views/status.ts';
 import { daemonLogs } from '../../src/daemon-logs.ts';
 import { type Cluster, type Firewall, hasCommit, olderTree } from '../../src/index.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VERSION } from '../../../daemon/src/version.ts';
-import { ownFeatureLevel } from '../../../replicator/src/log/feature-level.ts';
+import { ownFeatureLevel } from '../../../replicator/src/cluster/log/feature-level.ts';
 import type { NodeStatus } from '../../../replicator/src/views/status.ts';
 import { type Cluster, type Firewall, hasCommit, olderTree, waitFor } from '../../src/index.ts';
 import { Sessions } from '../support/sessions.ts';

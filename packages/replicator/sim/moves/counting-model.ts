@@ -1,15 +1,11 @@
-import { copyOfFlow } from '../../src/flows/packed-flows.ts';
 import type {
   CountingKernel,
   EntryLookup,
   EntryScan,
   SessionCounter,
-} from '../../src/operator/guard/port.ts';
-import {
-  noCounts,
-  type SessionCounts,
-  type Side,
-} from '../../src/operator/guard/session-history.ts';
+} from '../../src/moves/guard/port.ts';
+import { noCounts, type SessionCounts, type Side } from '../../src/moves/guard/session-history.ts';
+import { copyOfFlow } from '../../src/replication/flows/packed-flows.ts';
 import { originalKeyOf } from '../conntrack-model.ts';
 import type { Host } from '../sim-host.ts';
 import type { SimProcess } from '../sim-process.ts';

@@ -1,11 +1,11 @@
 import { Random } from 'raft-ts/testing';
-import { Layout, type OtherFirewall } from '../../src/path-checks/layout.ts';
-import { targetsOf } from '../../src/path-checks/link-targets.ts';
-import type { PlannedLink } from '../../src/path-checks/messages.ts';
-import { NeighborChecks } from '../../src/path-checks/neighbor-checks.ts';
-import type { NeighborWatch } from '../../src/path-checks/neighbor-watch.ts';
-import type { Link, Probe, Reply } from '../../src/path-checks/network.ts';
-import { ProbeBudget } from '../../src/path-checks/probe-budget.ts';
+import { Layout, type OtherFirewall } from '../../src/health/path-checks/layout.ts';
+import { targetsOf } from '../../src/health/path-checks/link-targets.ts';
+import type { PlannedLink } from '../../src/health/path-checks/messages.ts';
+import { NeighborChecks } from '../../src/health/path-checks/neighbor-checks.ts';
+import type { NeighborWatch } from '../../src/health/path-checks/neighbor-watch.ts';
+import type { Link, Probe, Reply } from '../../src/health/path-checks/network.ts';
+import { ProbeBudget } from '../../src/health/path-checks/probe-budget.ts';
 
 /** Network N is 10.0.N.0/24. The firewalls have .1 and up, the VIP is .100, the gateways .200 and up, and the hosts .10 and up. */
 export interface LinkPlan {

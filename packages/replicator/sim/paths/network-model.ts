@@ -7,9 +7,9 @@ import type {
   Reply,
   Route,
   TakeoverAdditions,
-} from '../../src/path-checks/network.ts';
-import { hostOf, NetworkIndex } from '../../src/path-checks/network-index.ts';
-import type { TakeoverRecord, TakeoverStore } from '../../src/path-checks/takeovers.ts';
+} from '../../src/health/path-checks/network.ts';
+import { hostOf, NetworkIndex } from '../../src/health/path-checks/network-index.ts';
+import type { TakeoverRecord, TakeoverStore } from '../../src/health/path-checks/takeovers.ts';
 import { numberOf, vipOf } from '../site-plan.ts';
 import type { World } from '../world.ts';
 import {

@@ -1,4 +1,4 @@
-import type { MemberChange } from '../../src/ports.ts';
+import type { MemberChange } from '../../src/base/ports.ts';
 import { Machine } from '../machine.ts';
 import { drain, request, transfer, undrain } from '../operations.ts';
 import type { Site } from '../site.ts';

@@ -1,5 +1,5 @@
-import { beaconMs } from '../role/contact.ts';
-import { policyOf } from '../role/modes/policies.ts';
+import { beaconMs } from '../cluster/role/contact.ts';
+import { policyOf } from '../cluster/role/modes/policies.ts';
 import type { FailoverCause } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { Report } from './report.ts';

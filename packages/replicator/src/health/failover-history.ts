@@ -1,4 +1,4 @@
-import type { DecidedActivation, Takeover } from '../log/activation-log.ts';
+import type { DecidedActivation, Takeover } from '../cluster/log/activation-log.ts';
 import type { Failover, FailoverCause } from '../views/health.ts';
 
 const descriptions: Readonly<Record<FailoverCause, (from: string) => string>> = {

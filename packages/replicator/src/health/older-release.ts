@@ -1,4 +1,4 @@
-import { previousFeatureLevel } from '../log/feature-level.ts';
+import { previousFeatureLevel } from '../cluster/log/feature-level.ts';
 import { noDowngrade } from './registry/shared-remedies.ts';
 import { decodeReport } from './report.ts';
 

@@ -1,10 +1,10 @@
 import { noteBytesMax } from 'raft-ts';
-import type { ReplicationOptions } from '../options.ts';
-import type { PathFault } from '../path-checks/master-fault.ts';
-import type { VrrpPriority } from '../ports.ts';
+import type { ReplicationOptions } from '../base/options.ts';
+import type { VrrpPriority } from '../base/ports.ts';
+import { oneLine } from '../base/wording.ts';
 import type { PlanKind, Problem, ProofResult } from '../views/health.ts';
 import type { MemberTraffic, VrrpStatus } from '../views/status.ts';
-import { oneLine } from '../wording.ts';
+import type { PathFault } from './path-checks/master-fault.ts';
 import { planKinds } from './registry/plan-kinds.ts';
 import { momentMs } from './registry/problem-kind.ts';
 import { type FactDetails, type HealthCode, kindOf, problem, rowOf } from './registry/problems.ts';

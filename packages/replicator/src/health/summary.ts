@@ -1,6 +1,6 @@
+import { listText, sessionsText } from '../base/wording.ts';
 import type { Problem } from '../views/health.ts';
 import type { BareStatus } from '../views/status.ts';
-import { listText, sessionsText } from '../wording.ts';
 import type { LossyMode } from './report.ts';
 
 /** Where the traffic of one group is. */

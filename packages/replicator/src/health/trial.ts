@@ -1,6 +1,6 @@
+import { listText } from '../base/wording.ts';
 import type { Health } from '../views/health.ts';
 import type { BareStatus } from '../views/status.ts';
-import { listText } from '../wording.ts';
 
 /** The ids of the reachable firewalls that are in a trial, and of those that are live. */
 function sidesOf({ members }: BareStatus): readonly [trial: string[], live: string[]] {

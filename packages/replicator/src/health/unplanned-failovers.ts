@@ -1,4 +1,4 @@
-import type { Takeover } from '../log/activation-log.ts';
+import type { Takeover } from '../cluster/log/activation-log.ts';
 import type { NodeStatus } from '../views/status.ts';
 import type { Report } from './report.ts';
 

@@ -1,8 +1,8 @@
-import type { Questions } from '../calls/questions.ts';
-import { isWitness } from '../log/cluster-state.ts';
-import type { NodeContext } from '../log/node-context.ts';
-import type { AddressSource, FailoverManager, HookCall } from '../ports.ts';
-import { activeOf } from '../role/state.ts';
+import type { AddressSource, FailoverManager, HookCall } from '../base/ports.ts';
+import type { Questions } from '../cluster/calls/questions.ts';
+import { isWitness } from '../cluster/log/cluster-state.ts';
+import type { NodeContext } from '../cluster/log/node-context.ts';
+import { activeOf } from '../cluster/role/state.ts';
 import { HookPeers, type TakeState } from './hook-peers.ts';
 
 export interface FailoverHookDependencies extends NodeContext {

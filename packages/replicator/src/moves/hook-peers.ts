@@ -1,5 +1,5 @@
-import type { Questions } from '../calls/questions.ts';
-import type { Clock } from '../ports.ts';
+import type { Clock } from '../base/ports.ts';
+import type { Questions } from '../cluster/calls/questions.ts';
 
 /** The state of a node's `take`, as of the question's place in the log. */
 export interface TakeState {

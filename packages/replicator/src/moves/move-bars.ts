@@ -1,4 +1,4 @@
-import type { Clock } from '../ports.ts';
+import type { Clock } from '../base/ports.ts';
 
 /** Rules that a program changes all the time must not cost one failed move after the other. */
 const retryMs = 600_000;

@@ -1,14 +1,14 @@
-import { giveAnswer } from '../calls/answer.ts';
-import { proposeRequest } from '../calls/propose-request.ts';
-import type { Beacons } from '../cluster/beacons.ts';
-import { CommandKind, type PrepareCommand, type PreparedCommand } from '../log/command.ts';
-import type { NodeContext } from '../log/node-context.ts';
-import { countBy } from '../metrics.ts';
-import type { ActivityOptions } from '../options.ts';
-import type { Activity } from '../ports.ts';
-import { hasStaleRival, noticedMs } from '../role/contact.ts';
-import { activeOf, type Input, type RoleState } from '../role/state.ts';
-import { until } from '../tasks.ts';
+import { countBy } from '../base/metrics.ts';
+import type { ActivityOptions } from '../base/options.ts';
+import type { Activity } from '../base/ports.ts';
+import { until } from '../base/tasks.ts';
+import { giveAnswer } from '../cluster/calls/answer.ts';
+import { proposeRequest } from '../cluster/calls/propose-request.ts';
+import { CommandKind, type PrepareCommand, type PreparedCommand } from '../cluster/log/command.ts';
+import type { NodeContext } from '../cluster/log/node-context.ts';
+import type { Beacons } from '../cluster/members/beacons.ts';
+import { hasStaleRival, noticedMs } from '../cluster/role/contact.ts';
+import { activeOf, type Input, type RoleState } from '../cluster/role/state.ts';
 
 export interface PreparationOptions extends Pick<ActivityOptions, 'prepareMs'> {
   readonly node: string;

@@ -1,5 +1,5 @@
-import type { Clock, KernelView, RouteSignals, RouteSink } from '../ports.ts';
-import { pause, readEvents, until } from '../tasks.ts';
+import type { Clock, KernelView, RouteSignals, RouteSink } from '../base/ports.ts';
+import { pause, readEvents, until } from '../base/tasks.ts';
 
 export interface RouteAnnouncerOptions {
   /** Whether VRRP decides which node is active. */

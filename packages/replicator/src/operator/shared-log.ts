@@ -1,9 +1,9 @@
-import { proposeRequest } from '../calls/propose-request.ts';
-import { CommandKind } from '../log/command.ts';
-import type { SetBatch } from '../log/sets/set-table.ts';
-import type { SettingsRevision } from '../log/settings-history.ts';
+import { proposeRequest } from '../cluster/calls/propose-request.ts';
+import { throughLog } from '../cluster/calls/quorum.ts';
+import { CommandKind } from '../cluster/log/command.ts';
+import type { SetBatch } from '../cluster/log/sets/set-table.ts';
+import type { SettingsRevision } from '../cluster/log/settings-history.ts';
 import type { AdministeredNode } from './member/administered-node.ts';
-import { throughLog } from './member/quorum.ts';
 
 /** The daemon's way into the log, for the cluster settings and the sets. */
 export class SharedLog {

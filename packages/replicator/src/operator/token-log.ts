@@ -1,6 +1,6 @@
-import { proposeRequest } from '../calls/propose-request.ts';
-import { CommandKind } from '../log/command.ts';
-import type { TokenRecord, TokenTable } from '../log/token-table.ts';
+import { proposeRequest } from '../cluster/calls/propose-request.ts';
+import { CommandKind } from '../cluster/log/command.ts';
+import type { TokenRecord, TokenTable } from '../cluster/log/token-table.ts';
 import type { AdministeredNode } from './member/administered-node.ts';
 
 /** The token records in the replicated state. */

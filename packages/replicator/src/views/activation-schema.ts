@@ -1,5 +1,5 @@
 import { Type } from '@sinclair/typebox';
-import { listText } from '../wording.ts';
+import { listText } from '../base/wording.ts';
 import { Nullable } from './schema-parts.ts';
 
 export const ActivationSchema = Type.Object(

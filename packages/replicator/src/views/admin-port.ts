@@ -1,7 +1,7 @@
-import type { FlowView, TupleView } from '../flows/flow-views.ts';
-import type { NodeEvent } from '../log/event-log.ts';
-import type { Backup, BackupInfo, MemberChange } from '../ports.ts';
-import type { ViewOf } from '../view-of.ts';
+import type { Backup, BackupInfo, MemberChange } from '../base/ports.ts';
+import type { ViewOf } from '../base/view-of.ts';
+import type { NodeEvent } from '../cluster/log/event-log.ts';
+import type { FlowView, TupleView } from '../replication/flows/flow-views.ts';
 import type { ActivationSchema } from './activation-schema.ts';
 import type { Explanation } from './coverage.ts';
 import type { DrillReportSchema } from './drill-schema.ts';

@@ -1,5 +1,5 @@
 import { type TNumber, type TOptional, type TUnsafe, Type } from '@sinclair/typebox';
-import { FlowSchema } from '../flows/flow-schema.ts';
+import { FlowSchema } from '../replication/flows/flow-schema.ts';
 import { type UnreplicatedReason, unreplicatedReasons } from './reasons.ts';
 import { OneOf } from './schema-parts.ts';
 

@@ -1,4 +1,4 @@
-import type { ViewOf } from '../view-of.ts';
+import type { ViewOf } from '../base/view-of.ts';
 import type { CoverageSchema } from './coverage-schema.ts';
 import type { ExplanationSchema } from './explanation-schema.ts';
 import type { Advice } from './reasons.ts';

@@ -1,5 +1,5 @@
 import { Type } from '@sinclair/typebox';
-import { TupleSchema } from '../flows/flow-schema.ts';
+import { TupleSchema } from '../replication/flows/flow-schema.ts';
 import { Nullable, OneOf } from './schema-parts.ts';
 
 export const ExpectationSchema = Type.Object(

@@ -1,5 +1,5 @@
 import { Type } from '@sinclair/typebox';
-import { FlowSchema } from '../flows/flow-schema.ts';
+import { FlowSchema } from '../replication/flows/flow-schema.ts';
 import { ProtectionField } from './coverage-schema.ts';
 import type { LossReason } from './reasons.ts';
 import { Nullable } from './schema-parts.ts';

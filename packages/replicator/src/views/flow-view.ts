@@ -15,8 +15,8 @@ import {
   statusNames,
   tcpStateNames,
 } from '@raftwall/netlink/constants';
-import { formatAddress, parsePrefix, prefixContains } from '../flows/address.ts';
-import { type Endpoint, parseEndpoint } from '../flows/endpoint.ts';
+import { formatAddress, parsePrefix, prefixContains } from '../base/address.ts';
+import { type Endpoint, parseEndpoint } from '../replication/flows/endpoint.ts';
 import type { FlowQuery, FlowView, TupleView } from './admin-port.ts';
 
 /** A flow as people and scripts read it. `node` is the node whose kernel is the truth. */

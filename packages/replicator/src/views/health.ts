@@ -1,4 +1,4 @@
-import type { ViewOf } from '../view-of.ts';
+import type { ViewOf } from '../base/view-of.ts';
 import type { FailoverSchema } from './activation-schema.ts';
 import type { HealthSchema } from './health-schema.ts';
 import type { MemberStatus } from './status.ts';

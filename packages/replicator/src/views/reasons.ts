@@ -1,5 +1,5 @@
-import type { FilterReason } from '../flows/domain.ts';
-import type { FlowView } from '../flows/flow-views.ts';
+import type { FilterReason } from '../replication/flows/domain.ts';
+import type { FlowView } from '../replication/flows/flow-views.ts';
 
 /** Why the active node does not replicate a flow. */
 export type UnreplicatedReason =

@@ -1,8 +1,8 @@
 // The schemas from which the views take their types, for the admin API.
 // Only this entry point loads typebox. Elsewhere a schema is imported with `import type`.
 
-export { FlowSchema, KeySchema } from '../flows/flow-schema.ts';
-export type { ViewOf } from '../view-of.ts';
+export type { ViewOf } from '../base/view-of.ts';
+export { FlowSchema, KeySchema } from '../replication/flows/flow-schema.ts';
 export { ActivationSchema, FailoverSchema } from './activation-schema.ts';
 export { DrillReportSchema, MoveTrafficSchema } from './drill-schema.ts';
 export { ExpectationSchema } from './expectation-schema.ts';

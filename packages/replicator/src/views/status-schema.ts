@@ -1,8 +1,8 @@
 import { Type } from '@sinclair/typebox';
-import { vrrpModes } from '../options.ts';
-import { PathsSchema } from '../path-checks/paths-schema.ts';
+import { vrrpModes } from '../base/options.ts';
 import { CoverageField } from './coverage-schema.ts';
 import { HealthSchema } from './health-schema.ts';
+import { PathsSchema } from './paths-schema.ts';
 import { Nullable, OneOf } from './schema-parts.ts';
 
 const RoleSchema = OneOf(['leader', 'follower', 'candidate', 'learner']);

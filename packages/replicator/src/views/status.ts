@@ -1,4 +1,4 @@
-import type { ViewOf } from '../view-of.ts';
+import type { ViewOf } from '../base/view-of.ts';
 import type { StatusSchema } from './status-schema.ts';
 
 /** What one node knows of itself and its cluster: the one read model behind API, CLI, metrics and dashboard. */

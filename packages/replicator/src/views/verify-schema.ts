@@ -1,5 +1,5 @@
 import { Type } from '@sinclair/typebox';
-import { FlowSchema } from '../flows/flow-schema.ts';
+import { FlowSchema } from '../replication/flows/flow-schema.ts';
 import { CoverageField } from './coverage-schema.ts';
 import { forecastFields } from './health-schema.ts';
 import { Nullable, OneOf } from './schema-parts.ts';

@@ -22,8 +22,16 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: "a node is ready only when the active node's kernel is in the log",
     patches: [
-      patch('role/readiness.ts', 'if (otherActiveOf(options, facts) === null) {', 'if (true) {'),
-      patch('role/not-ready.ts', 'state.activeHasGap ? otherActiveOf', 'false ? otherActiveOf'),
+      patch(
+        'cluster/role/readiness.ts',
+        'if (otherActiveOf(options, facts) === null) {',
+        'if (true) {',
+      ),
+      patch(
+        'cluster/role/not-ready.ts',
+        'state.activeHasGap ? otherActiveOf',
+        'false ? otherActiveOf',
+      ),
     ],
     found: /readiness|survival/,
     site: 'sync-pair-reuse',
@@ -32,7 +40,11 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a node is ready only when its kernel has caught up',
     patches: [
-      patch('role/readiness.ts', 'isDone = facts.kernelIndex >= readiness.index', 'isDone = true'),
+      patch(
+        'cluster/role/readiness.ts',
+        'isDone = facts.kernelIndex >= readiness.index',
+        'isDone = true',
+      ),
     ],
     found: /readiness/,
     seed: 7,
@@ -40,9 +52,9 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: "a MASTER's kernel is only added to",
     patches: [
-      patch('role/outputs.ts', "if (facts.vrrp.mastering) return 'addOnly';"),
+      patch('cluster/role/outputs.ts', "if (facts.vrrp.mastering) return 'addOnly';"),
       patch(
-        'role/outputs.ts',
+        'cluster/role/outputs.ts',
         "role.name === 'standby' ? 'standby' : 'addOnly'",
         "role.name === 'promoting' ? 'addOnly' : 'standby'",
       ),
@@ -53,9 +65,13 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a promotion injects what the kernel lacks',
     patches: [
-      patch('resync/promotion.ts', ') applier.enqueue(slot);', ') return;'),
-      patch('resync/promotion.ts', 'applier.enqueue(slot);\n    return true', 'return true'),
-      patch('resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
+      patch('replication/resync/promotion.ts', ') applier.enqueue(slot);', ') return;'),
+      patch(
+        'replication/resync/promotion.ts',
+        'applier.enqueue(slot);\n    return true',
+        'return true',
+      ),
+      patch('replication/resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
     ],
     found: /survival/,
     site: 'sync',
@@ -63,14 +79,18 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a promotion does not restore what has ended in this kernel',
-    patches: [patch('resync/inspection.ts', 'return wasInKernel &&', 'return false &&')],
+    patches: [
+      patch('replication/resync/inspection.ts', 'return wasInKernel &&', 'return false &&'),
+    ],
     found: /no return|stays ended/,
     site: 'ended',
     seed: 5,
   },
   {
     guard: 'flows that the kernel destroys with an address have not ended',
-    patches: [patch('capture/destroys.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)')],
+    patches: [
+      patch('replication/capture/destroys.ts', 'if (isSuspectDestroy(flow, portId))', 'if (false)'),
+    ],
     found: /survival|forwarding/,
     site: 'async-mixed',
     seed: 40,
@@ -79,7 +99,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a former MASTER hands over the flows that only it has',
     patches: [
       patch(
-        'data-thread/planner/plan-end.ts',
+        'replication/data-thread/planner/plan-end.ts',
         'return livesOn(wanted, entry, role)',
         'return false',
       ),
@@ -91,7 +111,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'the log refuses batches of a former epoch',
     patches: [
       patch(
-        'log/cluster-state.ts',
+        'cluster/log/cluster-state.ts',
         "if (!this.#isWriter(group, command)) return refused('stale-epoch');\n    if (command.sequence < group",
         'if (!this.#isWriter(group, command)) return accepted;\n    if (command.sequence < group',
       ),
@@ -101,70 +121,80 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a batch that was dropped is sent again',
-    patches: [patch('capture/outbox.ts', "batch.state = 'again';")],
+    patches: [patch('replication/capture/outbox.ts', "batch.state = 'again';")],
     found: /recovery|readiness|survival/,
     seed: 2,
   },
   {
     guard: 'a fenced MASTER activates when the epoch is free',
     patches: [
-      patch('role/step.ts', 'return mayClaim && isFree ? claim(turn) : null;', 'return null;'),
+      patch(
+        'cluster/role/step.ts',
+        'return mayClaim && isFree ? claim(turn) : null;',
+        'return null;',
+      ),
     ],
     found: /recovery/,
     seed: 20,
   },
   {
     guard: 'a planned move waits until keepalived has noticed a dead standby',
-    patches: [patch('role/contact.ts', 'noticedMs = 6_000', 'noticedMs = 0')],
+    patches: [patch('cluster/role/contact.ts', 'noticedMs = 6_000', 'noticedMs = 0')],
     found: /rank/,
     seed: 1761,
   },
   {
     guard: 'an isolated MASTER loses to one with a quorum',
-    patches: [patch('role/rank.ts', 'isSilent ? TrackAge.old', 'false ? TrackAge.old')],
+    patches: [patch('cluster/role/rank.ts', 'isSilent ? TrackAge.old', 'false ? TrackAge.old')],
     found: /rank/,
     seed: 15,
   },
   {
     guard: 'a MASTER keeps its value without a quorum',
-    patches: [patch('role/rank.ts', 'offered, state.trackValue, Number(hasWon)', 'offered')],
+    patches: [
+      patch('cluster/role/rank.ts', 'offered, state.trackValue, Number(hasWon)', 'offered'),
+    ],
     found: /rank/,
     seed: 86,
   },
   {
     guard: 'standbys step back for a silent MASTER',
-    patches: [patch('role/readiness.ts', 'state.contact.isLost ||', 'state.isCutOff ||')],
+    patches: [patch('cluster/role/readiness.ts', 'state.contact.isLost ||', 'state.isCutOff ||')],
     found: /rank/,
     seed: 40,
   },
   {
     guard: 'a standby that is behind ranks below a silent MASTER',
-    patches: [patch('role/rank.ts', 'wasFresh && isNext(turn)', 'true')],
+    patches: [patch('cluster/role/rank.ts', 'wasFresh && isNext(turn)', 'true')],
     found: /rank/,
     seed: 36,
   },
   {
     guard: "the MASTER's liveness script fails last",
-    patches: [patch('role/rank.ts', 'ahead: -2_500', 'ahead: 0')],
+    patches: [patch('cluster/role/rank.ts', 'ahead: -2_500', 'ahead: 0')],
     found: /rank/,
     seed: 532,
   },
   {
     guard: 'a failed check moves the VIPs although no standby is ready',
-    patches: [patch('role/rank.ts', 'if (hasFailedCheck(turn))', 'if (false)')],
+    patches: [patch('cluster/role/rank.ts', 'if (hasFailedCheck(turn))', 'if (false)')],
     found: /rank/,
     site: 'sync',
     seed: 12,
   },
   {
     guard: 'a witness passes leadership on',
-    patches: [patch('role/placement.ts', '=== 0 ? leadershipToFirewall(turn)', '=== 0 ? null')],
+    patches: [
+      patch('cluster/role/placement.ts', '=== 0 ? leadershipToFirewall(turn)', '=== 0 ? null'),
+    ],
     found: /recovery/,
     seed: 1,
   },
   {
     guard: 'a standby deletes the entries that the table lacks',
-    patches: [patch('resync/standby-scan.ts', "action === 'delete' && !isOutdated", 'false')],
+    patches: [
+      patch('replication/resync/standby-scan.ts', "action === 'delete' && !isOutdated", 'false'),
+    ],
     found: /recovery/,
     site: 'sync-pair-reuse',
     seed: 6,
@@ -173,7 +203,7 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a touch does not hide a missing flow from a resync',
     patches: [
       patch(
-        'log/state-machine.ts',
+        'cluster/log/state-machine.ts',
         'listener.onFlowTouched(slot);',
         'table.setLocalIndex(slot, this.#index); listener.onFlowTouched(slot);',
       ),
@@ -186,11 +216,15 @@ export const removedGuards: readonly RemovedGuard[] = [
     guard: 'a resync that a snapshot interrupts proves nothing',
     patches: [
       patch(
-        'inject/applier.ts',
+        'replication/inject/applier.ts',
         'const changes = this.#modeChanges;',
         'const changes = this.#mode;',
       ),
-      patch('inject/applier.ts', 'changes === this.#modeChanges', 'changes === this.#mode'),
+      patch(
+        'replication/inject/applier.ts',
+        'changes === this.#modeChanges',
+        'changes === this.#mode',
+      ),
     ],
     // The dump has to outlast the snapshot and the active node's next heartbeat.
     conditions: [
@@ -204,7 +238,10 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a former MASTER proves its readiness again',
     patches: [
-      patch('role/outputs.ts', "if (state.readiness.name !== 'ready') resetReadiness(turn);"),
+      patch(
+        'cluster/role/outputs.ts',
+        "if (state.readiness.name !== 'ready') resetReadiness(turn);",
+      ),
     ],
     found: /readiness/,
     site: 'async-pair-reuse',
@@ -213,7 +250,11 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a second MASTER does not become ready',
     patches: [
-      patch('role/not-ready.ts', "state.injection === 'addOnly' && active !== null", 'false'),
+      patch(
+        'cluster/role/not-ready.ts',
+        "state.injection === 'addOnly' && active !== null",
+        'false',
+      ),
     ],
     // A daemon has to restart within a split brain.
     conditions: [
@@ -228,13 +269,19 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a standby creates new flows before they are committed',
-    patches: [patch('data-thread/peer-records.ts', '!options.applier.writesKernel ||', 'true ||')],
+    patches: [
+      patch(
+        'replication/data-thread/peer-records.ts',
+        '!options.applier.writesKernel ||',
+        'true ||',
+      ),
+    ],
     found: /survival|the table lacks/,
     seed: 1,
   },
   {
     guard: 'a standby reports the flows that it forwards',
-    patches: [patch('data-thread/local-events.ts', 'portId === 0 &&', 'false &&')],
+    patches: [patch('replication/data-thread/local-events.ts', 'portId === 0 &&', 'false &&')],
     found: /forwarding|survival|recovery|no return/,
     site: 'routed',
     seed: 2,
@@ -242,8 +289,8 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'the firewall that saw the SYN leaves SYN_SENT before the SYN-ACK passes',
     patches: [
-      patch('data-thread/arrivals.ts', "awaited.has(node ?? '') ||"),
-      patch('data-thread/arrivals.ts', 'awaited.size > 0 &&', 'false &&'),
+      patch('replication/data-thread/arrivals.ts', "awaited.has(node ?? '') ||"),
+      patch('replication/data-thread/arrivals.ts', 'awaited.size > 0 &&', 'false &&'),
     ],
     found: /opening/,
     site: 'routed-blackout',
@@ -252,9 +299,13 @@ export const removedGuards: readonly RemovedGuard[] = [
   {
     guard: 'a flow with SNAT claims its port on all firewalls before its first reply passes',
     patches: [
-      patch('data-thread/arrivals.ts', 'flow.status & ConntrackStatus.sourceNat', 'false'),
       patch(
-        'data-thread/planner/plan-record.ts',
+        'replication/data-thread/arrivals.ts',
+        'flow.status & ConntrackStatus.sourceNat',
+        'false',
+      ),
+      patch(
+        'replication/data-thread/planner/plan-record.ts',
         'result: WriteResult.clashed',
         'result: WriteResult.taken',
       ),
@@ -265,28 +316,30 @@ export const removedGuards: readonly RemovedGuard[] = [
   },
   {
     guard: 'a commit changes only its own generation',
-    patches: [patch('data-thread/commits.ts', 'else if (!known.isLogged) continue;')],
+    patches: [patch('replication/data-thread/commits.ts', 'else if (!known.isLogged) continue;')],
     found: /opening|forwarding|survival|recovery|no return/,
     site: 'hasty',
     seed: 2,
   },
   {
     guard: 'a held reply waits for the kernels or the commit',
-    patches: [patch('data-thread/sync-replies.ts', 'takenBy.includes(id)', 'true')],
+    patches: [patch('replication/data-thread/sync-replies.ts', 'takenBy.includes(id)', 'true')],
     found: /sync/,
     site: 'sync',
     seed: 1,
   },
   {
     guard: "a held flow is looked up after the kernel's earlier events",
-    patches: [patch('data-thread/rounds.ts', 'await readEvents(ports.kernel, ports.clock);')],
+    patches: [
+      patch('replication/data-thread/rounds.ts', 'await readEvents(ports.kernel, ports.clock);'),
+    ],
     found: /survival|sync|no return/,
     site: 'sync',
     seed: 18,
   },
   {
     guard: 'a successor keeps the connections that it has in SYN_RECV',
-    patches: [patch('kernel/entry-timeouts.ts', 'if (mayBeEstablished)', 'if (false)')],
+    patches: [patch('replication/kernel/entry-timeouts.ts', 'if (mayBeEstablished)', 'if (false)')],
     found: /survival/,
     site: 'sync',
     seed: 99,

@@ -1,4 +1,4 @@
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { flowOf } from './flows.ts';
 

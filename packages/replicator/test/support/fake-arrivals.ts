@@ -1,6 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { replyKeyOf } from '../../src/flows/flow-place.ts';
-import type { ArrivalQueue, HeldReply } from '../../src/ports.ts';
+import type { ArrivalQueue, HeldReply } from '../../src/base/ports.ts';
+import { replyKeyOf } from '../../src/replication/flows/flow-place.ts';
 
 /** A queue of packets that conntrack has not seen yet. */
 export class FakeArrivals implements ArrivalQueue {

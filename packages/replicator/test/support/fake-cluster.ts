@@ -8,12 +8,7 @@ import {
   ProposalUnknownError,
   type SnapshotMeta,
 } from 'raft-ts';
-import { decodePeerMessage, PeerMessageKind } from '../../src/calls/messages.ts';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { type Command, CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
-import { ReplicatedStateMachine } from '../../src/log/state-machine.ts';
-import { ReplicatorCounters } from '../../src/metrics.ts';
-import { Replicator, Witness } from '../../src/node/replicator.ts';
+import { ReplicatorCounters } from '../../src/base/metrics.ts';
 import {
   activityDefaults,
   applierDefaults,
@@ -25,7 +20,7 @@ import {
   readinessDefaults,
   reconcilerDefaults,
   roomDefaults,
-} from '../../src/options.ts';
+} from '../../src/base/options.ts';
 import type {
   BackupInfo,
   Consensus,
@@ -35,7 +30,17 @@ import type {
   Outcome,
   RouteSink,
   VrrpState,
-} from '../../src/ports.ts';
+} from '../../src/base/ports.ts';
+import { decodePeerMessage, PeerMessageKind } from '../../src/cluster/calls/messages.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import {
+  type Command,
+  CommandKind,
+  decodeCommand,
+  encodeCommand,
+} from '../../src/cluster/log/command.ts';
+import { ReplicatedStateMachine } from '../../src/cluster/log/state-machine.ts';
+import { Replicator, Witness } from '../../src/wiring/node/replicator.ts';
 import { FakeArrivals } from './fake-arrivals.ts';
 import { FakeKernel } from './fake-kernel.ts';
 import { ManualClock, settle } from './manual-clock.ts';

@@ -7,8 +7,7 @@ import {
   FlowKeyProbe,
   FlowRecord,
 } from '@raftwall/flow-table';
-import { mergeFlow } from '../../src/flows/merge-flow.ts';
-import { applierDefaults } from '../../src/options.ts';
+import { applierDefaults } from '../../src/base/options.ts';
 import {
   type FlowTimeouts,
   type HeldReply,
@@ -22,7 +21,8 @@ import {
   type LookupBy,
   type ReplyQueue,
   syntheticDestination,
-} from '../../src/ports.ts';
+} from '../../src/base/ports.ts';
+import { mergeFlow } from '../../src/replication/flows/merge-flow.ts';
 import { endOf } from './flows.ts';
 
 type Message =

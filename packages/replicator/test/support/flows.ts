@@ -1,5 +1,5 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
-import { parseAddress } from '../../src/flows/address.ts';
+import { parseAddress } from '../../src/base/address.ts';
 
 export const Status = { seenReply: 2, assured: 4, confirmed: 8, srcNat: 16 } as const;
 export const established = Status.seenReply | Status.assured | Status.confirmed;

@@ -1,4 +1,4 @@
-import { Layout } from '../../src/path-checks/layout.ts';
+import { Layout } from '../../src/health/path-checks/layout.ts';
 
 export function linkOf(name: string, addresses: readonly string[], changes = {}) {
   const kind = { port: name, hasNeighbors: true, isTunnel: false, isUp: true };

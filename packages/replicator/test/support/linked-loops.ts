@@ -1,5 +1,5 @@
-import { DataLoop } from '../../src/data-thread/data-loop.ts';
-import { replicationDefaults } from '../../src/options.ts';
+import { replicationDefaults } from '../../src/base/options.ts';
+import { DataLoop } from '../../src/replication/data-thread/data-loop.ts';
 import { activeCluster } from './fake-cluster.ts';
 import { FakeKernel } from './fake-kernel.ts';
 import { ManualClock } from './manual-clock.ts';

@@ -1,4 +1,4 @@
-import type { VrrpMode } from '../../src/options.ts';
+import type { VrrpMode } from '../../src/base/options.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { flowOf } from './flows.ts';
 

@@ -3,7 +3,7 @@ import { Invariants } from '../../sim/invariants.ts';
 import { drain, transfer, undrain } from '../../sim/operations.ts';
 import { Site } from '../../sim/site.ts';
 import { World } from '../../sim/world.ts';
-import type { VrrpMode } from '../../src/options.ts';
+import type { VrrpMode } from '../../src/base/options.ts';
 
 /** Time that passes after each command. */
 const afterMs = 8_000;

@@ -1,7 +1,7 @@
 import type { PeerContact } from 'raft-ts';
+import type { VrrpMode } from '../../src/base/options.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import { HealthWatch } from '../../src/operator/status/health-watch.ts';
-import type { VrrpMode } from '../../src/options.ts';
 import type { Problem } from '../../src/views/health.ts';
 import type { NodeStatus } from '../../src/views/status.ts';
 import { FakeCluster, type FakeNode } from './fake-cluster.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
-import { captureDefaults, reconcilerDefaults } from '../../src/options.ts';
+import { captureDefaults, reconcilerDefaults } from '../../src/base/options.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 import { settle } from '../support/manual-clock.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Admission } from '../../src/flows/admission.ts';
-import { captureDefaults } from '../../src/options.ts';
+import { captureDefaults } from '../../src/base/options.ts';
+import { Admission } from '../../src/replication/flows/admission.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

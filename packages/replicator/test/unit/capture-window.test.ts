@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { captureDefaults } from '../../src/options.ts';
+import { captureDefaults } from '../../src/base/options.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

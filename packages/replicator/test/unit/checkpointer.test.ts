@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Checkpointer } from '../../src/log/checkpointer.ts';
+import { Checkpointer } from '../../src/cluster/log/checkpointer.ts';
 import { ManualClock, settle } from '../support/manual-clock.ts';
 
 const options = { lookIntervalMs: 100, logBytesMax: 1_000, intervalMsMax: 10_000 };

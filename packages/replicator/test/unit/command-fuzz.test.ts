@@ -1,14 +1,14 @@
 import { FlowCodecError } from '@raftwall/flow-table';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ClusterStateFormatError, CommandFormatError } from '../../src/errors.ts';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
+import { ClusterStateFormatError, CommandFormatError } from '../../src/base/errors.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind, decodeCommand, encodeCommand } from '../../src/cluster/log/command.ts';
 import {
   DifferenceKind,
   DifferenceList,
   decodeDifferences,
-} from '../../src/resync/difference-list.ts';
+} from '../../src/replication/resync/difference-list.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { KernelEventKind } from '../../src/base/ports.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import { KernelEventKind } from '../../src/ports.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 import { files } from '../support/modes.ts';

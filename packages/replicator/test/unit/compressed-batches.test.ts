@@ -1,7 +1,7 @@
 import { deflateRawSync } from 'node:zlib';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
-import { CommandKind, decodeCommand } from '../../src/log/command.ts';
+import { CommandKind, decodeCommand } from '../../src/cluster/log/command.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseAddress } from '../../src/flows/address.ts';
+import { parseAddress } from '../../src/base/address.ts';
 import { problem } from '../../src/health/registry/problems.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import type { FlowQuery } from '../../src/views/admin-port.ts';

@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest';
-import { Reason } from '../../src/data-thread/data-loop.ts';
-import { FreezeWatch } from '../../src/data-thread/freeze-watch.ts';
-import { eventsPerReceipt } from '../../src/data-thread/messages/channel.ts';
-import { RecordReader, RecordWriter } from '../../src/data-thread/messages/record-list.ts';
-import { GenerationClock } from '../../src/data-thread/records/generation-clock.ts';
-import { packFlows } from '../../src/flows/packed-flows.ts';
+import { Reason } from '../../src/replication/data-thread/data-loop.ts';
+import { FreezeWatch } from '../../src/replication/data-thread/freeze-watch.ts';
+import { eventsPerReceipt } from '../../src/replication/data-thread/messages/channel.ts';
+import {
+  RecordReader,
+  RecordWriter,
+} from '../../src/replication/data-thread/messages/record-list.ts';
+import { GenerationClock } from '../../src/replication/data-thread/records/generation-clock.ts';
+import { packFlows } from '../../src/replication/flows/packed-flows.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 import { pair } from '../support/linked-loops.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { inOneShape } from '../../src/data-thread/settings.ts';
+import { inOneShape } from '../../src/replication/data-thread/settings.ts';
 import { pair } from '../support/linked-loops.ts';
 
 const reversed = (object) => Object.fromEntries(Object.entries(object).reverse());

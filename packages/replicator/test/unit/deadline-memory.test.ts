@@ -1,6 +1,6 @@
 import { FlowKeyProbe } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { DeadlineMemory } from '../../src/resync/deadline-memory.ts';
+import { DeadlineMemory } from '../../src/replication/resync/deadline-memory.ts';
 import { flowOf } from '../support/flows.ts';
 
 const probe = new FlowKeyProbe().set(flowOf({ sport: 1000 }));

@@ -5,8 +5,8 @@ import {
   parseAddress,
   parsePrefix,
   prefixContains,
-} from '../../src/flows/address.ts';
-import { Domain } from '../../src/flows/domain.ts';
+} from '../../src/base/address.ts';
+import { Domain } from '../../src/replication/flows/domain.ts';
 import { flowOf } from '../support/flows.ts';
 
 const domain = new Domain({

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
+import type { FlowProbe } from '../../src/moves/drill/drill.ts';
+import type { TrafficWatch } from '../../src/moves/guard/session-watch.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import type { FlowProbe } from '../../src/operator/drill/drill.ts';
-import type { TrafficWatch } from '../../src/operator/guard/session-watch.ts';
 import type { DrillReport, DrillRequest } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { settle } from '../support/manual-clock.ts';

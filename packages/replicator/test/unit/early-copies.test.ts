@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { packFlows } from '../../src/flows/packed-flows.ts';
-import { rareWindowMs } from '../../src/options.ts';
-import { KernelEventKind } from '../../src/ports.ts';
+import { rareWindowMs } from '../../src/base/options.ts';
+import { KernelEventKind } from '../../src/base/ports.ts';
+import { packFlows } from '../../src/replication/flows/packed-flows.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { changeFlags, SlotFlag } from '../../src/flows/local-flag.ts';
+import { changeFlags, SlotFlag } from '../../src/replication/flows/local-flag.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

@@ -1,8 +1,8 @@
 import { FlowAttribute, type FlowRecord } from '@raftwall/flow-table';
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { EntryTimeouts } from '../../src/kernel/entry-timeouts.ts';
-import { applierDefaults } from '../../src/options.ts';
+import { applierDefaults } from '../../src/base/options.ts';
+import { EntryTimeouts } from '../../src/replication/kernel/entry-timeouts.ts';
 import { established, flowOf } from '../support/flows.ts';
 
 const timeouts = new EntryTimeouts(applierDefaults);

@@ -1,8 +1,8 @@
 import { FlowKeyProbe, FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
-import { KeyMemory } from '../../src/flows/key-memory.ts';
-import { KeyRanges } from '../../src/flows/key-ranges.ts';
-import { TableComparison } from '../../src/verify/table-comparison.ts';
+import { TableComparison } from '../../src/health/verify/table-comparison.ts';
+import { KeyMemory } from '../../src/replication/flows/key-memory.ts';
+import { KeyRanges } from '../../src/replication/flows/key-ranges.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

@@ -1,9 +1,9 @@
 import { FlowAttribute } from '@raftwall/flow-table';
 import { ExpectationFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { ClusterState } from '../../src/log/cluster-state.ts';
+import { captureDefaults } from '../../src/base/options.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import { captureDefaults } from '../../src/options.ts';
 import { expected, session } from '../support/expectations.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';

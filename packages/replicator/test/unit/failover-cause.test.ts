@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { OwnPlans } from '../../src/health/facts/own-plans.ts';
 import { causeOf } from '../../src/health/failover-cause.ts';
 import { failoversOf } from '../../src/health/failover-history.ts';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind } from '../../src/log/command.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
 it('M2 a shutdown is no lost node, and its record outlasts a long wait for the log', async () => {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { failoversOf } from '../../src/health/failover-history.ts';
 import { problem } from '../../src/health/registry/problems.ts';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind } from '../../src/log/command.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 
 type Scene = Awaited<ReturnType<typeof watchedCluster>>;

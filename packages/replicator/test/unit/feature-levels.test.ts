@@ -1,8 +1,8 @@
 import { Packr, Unpackr } from 'msgpackr';
 import { type ClusterConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind, decodeCommand, encodeCommand } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import { TokenLog } from '../../src/operator/token-log.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { replicationDefaults } from '../../src/options.ts';
-import { KernelEventKind } from '../../src/ports.ts';
+import { replicationDefaults } from '../../src/base/options.ts';
+import { KernelEventKind } from '../../src/base/ports.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { type FlowSpec, flowOf, Status } from '../support/flows.ts';
 

@@ -1,6 +1,6 @@
 import { FlowAttribute, type FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { flowDifference } from '../../src/flows/flow-difference.ts';
+import { flowDifference } from '../../src/replication/flows/flow-difference.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
 const changes: readonly (readonly [keyof typeof FlowAttribute, (flow: FlowRecord) => void])[] = [

@@ -1,8 +1,8 @@
 import { FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { GroupSelectors } from '../../src/flows/group-selectors.ts';
-import { ClusterState } from '../../src/log/cluster-state.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
 import { FlowListing } from '../../src/operator/flows/flow-listing.ts';
+import { GroupSelectors } from '../../src/replication/flows/group-selectors.ts';
 import type { FlowView } from '../../src/views/admin-port.ts';
 import { flowOf } from '../support/flows.ts';
 import { ManualClock } from '../support/manual-clock.ts';

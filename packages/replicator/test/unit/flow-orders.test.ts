@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
+import { pause } from '../../src/base/tasks.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import { pause } from '../../src/tasks.ts';
 import { Admins } from '../support/admins.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';

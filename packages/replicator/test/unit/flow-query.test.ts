@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseAddress } from '../../src/flows/address.ts';
+import { parseAddress } from '../../src/base/address.ts';
 import type { FlowQuery } from '../../src/views/admin-port.ts';
 import { compileQuery } from '../../src/views/flow-view.ts';
 import { type FlowSpec, flowOf } from '../support/flows.ts';

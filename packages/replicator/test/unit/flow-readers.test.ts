@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { replicationDefaults } from '../../src/base/options.ts';
 import type { Admin } from '../../src/operator/admin.ts';
-import { replicationDefaults } from '../../src/options.ts';
 import type { FlowQuery, FlowView } from '../../src/views/admin-port.ts';
 import { Admins } from '../support/admins.ts';
 import { site } from '../support/copying-site.ts';

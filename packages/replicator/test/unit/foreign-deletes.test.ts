@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
-import { captureDefaults } from '../../src/options.ts';
+import { captureDefaults } from '../../src/base/options.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

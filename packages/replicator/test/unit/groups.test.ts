@@ -1,10 +1,10 @@
 import { OperationWriter } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { GroupSelectors } from '../../src/flows/group-selectors.ts';
-import { SlotFlag } from '../../src/flows/local-flag.ts';
-import { CommandKind } from '../../src/log/command.ts';
+import type { GroupOptions } from '../../src/base/options.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import type { GroupOptions } from '../../src/options.ts';
+import { GroupSelectors } from '../../src/replication/flows/group-selectors.ts';
+import { SlotFlag } from '../../src/replication/flows/local-flag.ts';
 import { expected } from '../support/expectations.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { endOf, flowOf } from '../support/flows.ts';

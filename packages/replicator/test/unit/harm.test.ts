@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
+import { ReplicatorCounters } from '../../src/base/metrics.ts';
 import { harmCounters } from '../../src/health/facts/harm-counters.ts';
 import { HarmWatch } from '../../src/health/facts/harm-watch.ts';
 import { problem } from '../../src/health/registry/problems.ts';
 import { decodeReport, encodeReport } from '../../src/health/report.ts';
-import { ReplicatorCounters } from '../../src/metrics.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 
 async function calmCluster() {

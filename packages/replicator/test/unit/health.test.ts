@@ -1,10 +1,10 @@
 import type { ConnectionFailure } from 'raft-ts';
 import { describe, expect, it, vi } from 'vitest';
+import { replicationDefaults } from '../../src/base/options.ts';
 import { connectionProblem } from '../../src/health/facts/connection-problem.ts';
 import { problem } from '../../src/health/registry/problems.ts';
 import { decodeReport, encodeReport } from '../../src/health/report.ts';
 import { summaryOf } from '../../src/health/summary.ts';
-import { replicationDefaults } from '../../src/options.ts';
 import { flowOf } from '../support/flows.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { KernelEventKind } from '../../src/ports.ts';
+import { KernelEventKind } from '../../src/base/ports.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { endOf, flowOf, Status } from '../support/flows.ts';
 

@@ -1,8 +1,8 @@
 import { AddressFamily } from '@raftwall/netlink/constants';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { prefixContains } from '../../src/flows/address.ts';
-import { Ipv4Set, ipv4Word } from '../../src/flows/ipv4-set.ts';
+import { prefixContains } from '../../src/base/address.ts';
+import { Ipv4Set, ipv4Word } from '../../src/replication/flows/ipv4-set.ts';
 
 /** Few values, at the edges of prefixes: so that they nest, touch and are hit. */
 const address = fc

@@ -1,8 +1,8 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { SlotFlag } from '../../src/flows/local-flag.ts';
-import { CommandKind } from '../../src/log/command.ts';
-import { KernelEventKind } from '../../src/ports.ts';
+import { KernelEventKind } from '../../src/base/ports.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
+import { SlotFlag } from '../../src/replication/flows/local-flag.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { endOf, flowOf, Status } from '../support/flows.ts';
 

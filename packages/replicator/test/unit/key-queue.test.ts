@@ -1,6 +1,6 @@
 import { FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
-import { KeyQueue } from '../../src/flows/key-queue.ts';
+import { KeyQueue } from '../../src/replication/flows/key-queue.ts';
 
 const MEBIBYTE = 1024 * 1024;
 

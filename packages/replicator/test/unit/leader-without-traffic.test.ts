@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { activityDefaults } from '../../src/options.ts';
-import { none } from '../../src/role/modes/none.ts';
-import { initialPlacement, stepPlacement } from '../../src/role/placement.ts';
-import { initialState } from '../../src/role/step.ts';
+import { activityDefaults } from '../../src/base/options.ts';
+import { none } from '../../src/cluster/role/modes/none.ts';
+import { initialPlacement, stepPlacement } from '../../src/cluster/role/placement.ts';
+import { initialState } from '../../src/cluster/role/step.ts';
 
 it.each([
   [true, 'fw3', 'fw3'],

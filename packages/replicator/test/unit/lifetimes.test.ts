@@ -1,6 +1,6 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { established, flowOf, Status } from '../support/flows.ts';
 

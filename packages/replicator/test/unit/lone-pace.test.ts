@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Reports } from '../../src/data-thread/reports.ts';
+import { Reports } from '../../src/replication/data-thread/reports.ts';
 import { flowOf } from '../support/flows.ts';
 import { pair } from '../support/linked-loops.ts';
 

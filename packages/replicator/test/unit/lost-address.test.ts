@@ -1,6 +1,6 @@
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,6 +1,6 @@
 import { ConfigChangeInProgressError, LearnerNotLevelError } from 'raft-ts';
 import { describe, expect, it, vi } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { Admin, type AdminOptions } from '../../src/operator/admin.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { GenerationClock } from '../../src/data-thread/records/generation-clock.ts';
-import { covers, merge, phaseOf } from '../../src/data-thread/records/merge.ts';
-import { copyOfFlow } from '../../src/flows/packed-flows.ts';
+import { GenerationClock } from '../../src/replication/data-thread/records/generation-clock.ts';
+import { covers, merge, phaseOf } from '../../src/replication/data-thread/records/merge.ts';
+import { copyOfFlow } from '../../src/replication/flows/packed-flows.ts';
 import { flowOf } from '../support/flows.ts';
 
 const versions = fc.array(

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { activityDefaults } from '../../src/base/options.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import { activityDefaults } from '../../src/options.ts';
 import type { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 import { clusterIn, files, strictAndActive } from '../support/modes.ts';

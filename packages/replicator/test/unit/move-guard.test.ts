@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
+import { beginMove } from '../../src/moves/guard/guard-topic.ts';
 import { MoveBars } from '../../src/moves/move-bars.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import { beginMove } from '../../src/operator/guard/guard-topic.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 
 const difference = {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Domain } from '../../src/flows/domain.ts';
+import { Domain } from '../../src/replication/flows/domain.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { LinkSite } from '../../sim/paths/link-site.ts';
 import { runWeather } from '../../sim/paths/link-weather.ts';
-import { Hearing, versusActive } from '../../src/path-checks/link-results.ts';
+import { Hearing, versusActive } from '../../src/health/path-checks/link-results.ts';
 
 const uplink = { gateways: 1 };
 const failuresOf = (site: LinkSite) => [...site.failures.keys()];

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { NewEntries, Note } from '../../src/data-thread/new-entries.ts';
+import { NewEntries, Note } from '../../src/replication/data-thread/new-entries.ts';
 
 it('two handshakes with the same place keep their notes, and a third replaces the older one', () => {
   const notes = new NewEntries(8);

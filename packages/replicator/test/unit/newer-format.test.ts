@@ -1,8 +1,8 @@
 import { OperationWriter } from '@raftwall/flow-table';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind, encodeCommand } from '../../src/log/command.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind, encodeCommand } from '../../src/cluster/log/command.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { OwnAddresses } from '../../src/firewall/own-addresses.ts';
+import { OwnAddresses } from '../../src/wiring/firewall/own-addresses.ts';
 
 it('a VIP of keepalived.conf floats, also if the node first starts as MASTER and does not list it', () => {
   const [own, vip] = ['192.0.2.1', '192.0.2.100'];

@@ -1,6 +1,6 @@
 import { FlowRecord } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
-import { reconcilerDefaults } from '../../src/options.ts';
+import { reconcilerDefaults } from '../../src/base/options.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { disturbances, flap, oneSidedFaults } from '../../sim/paths/path-faults.ts';
 import { failuresOf, type PathSite } from '../../sim/paths/path-site.ts';
 import { healthOf } from '../../sim/verdict/readings.ts';
-import { encodePeerMessage, PeerMessageKind } from '../../src/calls/messages.ts';
+import { encodePeerMessage, PeerMessageKind } from '../../src/cluster/calls/messages.ts';
 import { onPathSite } from '../support/simulated-site.ts';
 
 const preferred = { priorities: { fw1: 110 } };

@@ -1,9 +1,9 @@
 import { FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
-import { FlowClasses } from '../../src/path-checks/flow-classes.ts';
-import type { Network, Route, RouteQuery } from '../../src/path-checks/network.ts';
-import { NetworkIndex } from '../../src/path-checks/network-index.ts';
-import { PathSample } from '../../src/path-checks/path-sample.ts';
+import { FlowClasses } from '../../src/health/path-checks/flow-classes.ts';
+import type { Network, Route, RouteQuery } from '../../src/health/path-checks/network.ts';
+import { NetworkIndex } from '../../src/health/path-checks/network-index.ts';
+import { PathSample } from '../../src/health/path-checks/path-sample.ts';
 import { type FlowSpec, flowOf, Status } from '../support/flows.ts';
 import { layoutOf } from '../support/layout.ts';
 

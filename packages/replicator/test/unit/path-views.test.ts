@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { parseAddress } from '../../src/flows/address.ts';
+import { parseAddress } from '../../src/base/address.ts';
 import { factsOf } from '../../src/health/facts/cluster-facts.ts';
 import { emptyMemory, judge } from '../../src/health/judge/judge.ts';
+import { statusOf } from '../../src/health/path-checks/findings.ts';
+import { FlowFindings } from '../../src/health/path-checks/flow-findings.ts';
 import { problem } from '../../src/health/registry/problems.ts';
-import { statusOf } from '../../src/path-checks/findings.ts';
-import { FlowFindings } from '../../src/path-checks/flow-findings.ts';
 import { flowOf } from '../support/flows.ts';
 import { watchedCluster } from '../support/watched-cluster.ts';
 

@@ -6,7 +6,7 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
-import { PendingFlows, PendingKind } from '../../src/capture/pending-flows.ts';
+import { PendingFlows, PendingKind } from '../../src/replication/capture/pending-flows.ts';
 import { flowOf } from '../support/flows.ts';
 
 function addTo(window: PendingFlows, sport: number, kind: number, mark: number): void {

@@ -1,6 +1,6 @@
 import { FlowKeyProbe } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
-import { PendingRecords } from '../../src/data-thread/records/pending-records.ts';
+import { PendingRecords } from '../../src/replication/data-thread/records/pending-records.ts';
 import { flowOf } from '../support/flows.ts';
 
 it('finds records whose hashes collide, and visits them by age, after any removal', () => {

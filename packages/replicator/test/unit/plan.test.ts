@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { WriteResult } from '../../src/data-thread/messages/peer-message.ts';
-import { plan } from '../../src/data-thread/planner/plan.ts';
-import { Reason, RowNote } from '../../src/data-thread/planner/plan-facts.ts';
-import { isReplied } from '../../src/flows/tcp-tracking.ts';
-import { EntryTimeouts } from '../../src/kernel/entry-timeouts.ts';
-import { applierDefaults } from '../../src/options.ts';
+import { applierDefaults } from '../../src/base/options.ts';
+import { WriteResult } from '../../src/replication/data-thread/messages/peer-message.ts';
+import { plan } from '../../src/replication/data-thread/planner/plan.ts';
+import { Reason, RowNote } from '../../src/replication/data-thread/planner/plan-facts.ts';
+import { isReplied } from '../../src/replication/flows/tcp-tracking.ts';
+import { EntryTimeouts } from '../../src/replication/kernel/entry-timeouts.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
 const { beLiberal, maxAckSet } = ConntrackTcpFlag;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
+import { activityDefaults } from '../../src/base/options.ts';
+import { CommandKind, decodeCommand, encodeCommand } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import { activityDefaults } from '../../src/options.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

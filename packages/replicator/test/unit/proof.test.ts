@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { bySize } from '../../../raft-ts/test/size.ts';
+import { KernelEventKind } from '../../src/base/ports.ts';
 import { withProofs } from '../../src/health/facts/proof-board.ts';
-import { KernelEventKind } from '../../src/ports.ts';
 import { flowOf } from '../support/flows.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { rareWindowMs } from '../../src/options.ts';
+import { rareWindowMs } from '../../src/base/options.ts';
 import { onQuietSite } from '../support/simulated-site.ts';
 
 /** 200 ms as a young connection, and up to 100 ms until a sweep. */

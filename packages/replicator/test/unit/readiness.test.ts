@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readinessDefaults } from '../../src/options.ts';
+import { readinessDefaults } from '../../src/base/options.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

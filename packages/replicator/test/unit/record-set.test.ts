@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { RecordSet } from '../../src/data-thread/records/record-set.ts';
+import { RecordSet } from '../../src/replication/data-thread/records/record-set.ts';
 
 const steps = fc.array(
   fc.tuple(

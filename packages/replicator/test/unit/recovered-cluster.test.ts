@@ -1,8 +1,8 @@
 import { OperationWriter } from '@raftwall/flow-table';
 import { EntryType, encodeConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind } from '../../src/log/command.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 
 const recovered = (generation: number) => ({

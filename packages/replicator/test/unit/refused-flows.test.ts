@@ -1,6 +1,6 @@
 import { FlowAttribute } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { KernelEventKind } from '../../src/ports.ts';
+import { KernelEventKind } from '../../src/base/ports.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { established, flowOf } from '../support/flows.ts';
 

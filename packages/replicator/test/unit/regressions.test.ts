@@ -1,8 +1,8 @@
 import { FlowTable } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind } from '../../src/log/command.ts';
-import { activityDefaults, applierDefaults } from '../../src/options.ts';
+import { activityDefaults, applierDefaults } from '../../src/base/options.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,7 +1,7 @@
 import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
+import { KernelEventKind } from '../../src/base/ports.ts';
 import { writeOrder } from '../../src/operator/orders/flow-orders.ts';
-import { KernelEventKind } from '../../src/ports.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ReplicationRules } from '../../src/flows/replication-rules.ts';
 import {
   captureDefaults,
   type FlowMatch,
   type ReplicationOptions,
   replicationDefaults,
-} from '../../src/options.ts';
-import { TrackAge } from '../../src/role/rank.ts';
+} from '../../src/base/options.ts';
+import { TrackAge } from '../../src/cluster/role/rank.ts';
+import { ReplicationRules } from '../../src/replication/flows/replication-rules.ts';
 import { site as copyingSite } from '../support/copying-site.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 import { established, type FlowSpec, flowOf, Status } from '../support/flows.ts';

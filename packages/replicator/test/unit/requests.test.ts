@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { sameKey } from '../../src/flows/flow-place.ts';
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
+import { sameKey } from '../../src/replication/flows/flow-place.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

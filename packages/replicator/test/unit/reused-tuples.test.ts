@@ -1,7 +1,7 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { Reason } from '../../src/data-thread/planner/plan-facts.ts';
-import { replicationDefaults } from '../../src/options.ts';
+import { replicationDefaults } from '../../src/base/options.ts';
+import { Reason } from '../../src/replication/data-thread/planner/plan-facts.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { RoleLog } from '../../src/group/role-log.ts';
+import { RoleLog } from '../../src/wiring/group/role-log.ts';
 
 it.each([
   ['fw2', [['This node is MASTER, but fw2 is the active node']]],

@@ -2,13 +2,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from 'raft-ts/testing';
 import { describe, expect, it } from 'vitest';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind } from '../../src/log/command.ts';
-import { activityDefaults, readinessDefaults } from '../../src/options.ts';
-import { policyOf } from '../../src/role/modes/policies.ts';
-import { TrackAge } from '../../src/role/rank.ts';
-import { epochOf, type Facts, type Input, type RoleState } from '../../src/role/state.ts';
-import { initialState, step } from '../../src/role/step.ts';
+import { activityDefaults, readinessDefaults } from '../../src/base/options.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
+import { policyOf } from '../../src/cluster/role/modes/policies.ts';
+import { TrackAge } from '../../src/cluster/role/rank.ts';
+import { epochOf, type Facts, type Input, type RoleState } from '../../src/cluster/role/state.ts';
+import { initialState, step } from '../../src/cluster/role/step.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const options = {
@@ -173,23 +173,23 @@ describe('the sources', () => {
     sources.filter(({ code }) => pattern.test(code)).map(({ path }) => path);
 
   it('assign the role in one file, and set the injection mode in one', () => {
-    expect(having(/\.role = /)).toEqual(['role/step.ts']);
-    expect(having(/\.setMode\(/)).toEqual(['group/traffic-group.ts']);
+    expect(having(/\.role = /)).toEqual(['cluster/role/step.ts']);
+    expect(having(/\.setMode\(/)).toEqual(['wiring/group/traffic-group.ts']);
   });
 
   it('name a VRRP mode only in its type', () => {
-    expect(having(/'(follow|lead|strict)'/)).toEqual(['options.ts']);
+    expect(having(/'(follow|lead|strict)'/)).toEqual(['base/options.ts']);
   });
 
   it('of role/ use no I/O, clock or randomness', () => {
     const impure =
       /'node:|\b(Date|process|console|performance|Promise|async|await|Clock|Logger|Kernel|Consensus)\b|Math\.random|set(Timeout|Interval|Immediate)/;
-    expect(having(impure).filter((path) => path.startsWith('role/'))).toEqual([]);
+    expect(having(impure).filter((path) => path.startsWith('cluster/role/'))).toEqual([]);
     const imported = sources
-      .filter(({ path }) => path.startsWith('role/'))
+      .filter(({ path }) => path.startsWith('cluster/role/'))
       .flatMap(({ path, code }) =>
         [...code.matchAll(/^import \{([^}]*)\} from '([^']+)'/gm)]
-          .filter(([, , from]) => !join(path, '..', from!).startsWith('role/'))
+          .filter(([, , from]) => !join(path, '..', from!).startsWith('cluster/role/'))
           .map(([, names]) => names!.trim()),
       );
     expect([...new Set(imported)].sort()).toEqual(['CaptureState', 'isWitness']);

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { roomDefaults } from '../../src/options.ts';
-import type { FamilyHooks } from '../../src/ports.ts';
+import { roomDefaults } from '../../src/base/options.ts';
+import type { FamilyHooks } from '../../src/base/ports.ts';
 import { activeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { established, flowOf, Status } from '../support/flows.ts';
 

@@ -1,8 +1,13 @@
 import { expect, it } from 'vitest';
-import type { Leg } from '../../src/path-checks/messages.ts';
-import type { Link, Route, RouteResult, TakeoverAdditions } from '../../src/path-checks/network.ts';
-import { compareRoutes } from '../../src/path-checks/route-comparison.ts';
-import type { Origin, OwnOrigin } from '../../src/path-checks/takeovers.ts';
+import type { Leg } from '../../src/health/path-checks/messages.ts';
+import type {
+  Link,
+  Route,
+  RouteResult,
+  TakeoverAdditions,
+} from '../../src/health/path-checks/network.ts';
+import { compareRoutes } from '../../src/health/path-checks/route-comparison.ts';
+import type { Origin, OwnOrigin } from '../../src/health/path-checks/takeovers.ts';
 import { layoutOf, linkOf } from '../support/layout.ts';
 
 const outward: Route = {

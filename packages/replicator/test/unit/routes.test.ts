@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { VrrpMode } from '../../src/options.ts';
+import type { VrrpMode } from '../../src/base/options.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind, decodeCommand, encodeCommand } from '../../src/cluster/log/command.ts';
 import {
   deleted,
   encodeRows,
@@ -9,7 +9,7 @@ import {
   SetTable,
   Source,
   setLimits,
-} from '../../src/log/sets/index.ts';
+} from '../../src/cluster/log/sets/index.ts';
 
 const set = 'ipset s\nhash:ip';
 const element = { value: '', expiresMs: Number.POSITIVE_INFINITY, timeoutMs: 0, errorMs: 0 };

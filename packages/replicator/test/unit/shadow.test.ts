@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { applierDefaults, captureDefaults } from '../../src/base/options.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import { applierDefaults, captureDefaults } from '../../src/options.ts';
 import type { VerifyReport } from '../../src/views/admin-port.ts';
 import { expected, session } from '../support/expectations.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';

@@ -1,8 +1,8 @@
 import { FlowAttribute } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { applierDefaults, replicationDefaults } from '../../src/base/options.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
-import { applierDefaults, replicationDefaults } from '../../src/options.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf } from '../support/flows.ts';
 

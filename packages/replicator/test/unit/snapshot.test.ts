@@ -1,7 +1,7 @@
 import { EntryType, encodeConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind } from '../../src/log/command.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { activeCluster, type FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { reconcilerDefaults } from '../../src/options.ts';
+import { reconcilerDefaults } from '../../src/base/options.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { StandbyRoutes } from '../../src/path-checks/standby-routes.ts';
-import { partName } from '../../src/path-checks/takeovers.ts';
+import { StandbyRoutes } from '../../src/health/path-checks/standby-routes.ts';
+import { partName } from '../../src/health/path-checks/takeovers.ts';
 import { layoutOf, linkOf } from '../support/layout.ts';
 
 const route = { table: 254, origin: 'static', mtu: 1_500 };

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { reconcilerDefaults } from '../../src/options.ts';
+import { reconcilerDefaults } from '../../src/base/options.ts';
 import { site as copyingSite } from '../support/copying-site.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';

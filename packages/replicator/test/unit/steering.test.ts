@@ -1,13 +1,18 @@
 import { expect, it } from 'vitest';
-import { ClusterState } from '../../src/log/cluster-state.ts';
-import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
-import { noOwner, noSteering } from '../../src/log/steering-map.ts';
-import { steeringProblems } from '../../src/operator/status/steering-report.ts';
-import { countOf } from '../../src/steering/buckets.ts';
-import { helloFrame, readAnswer, readHello } from '../../src/steering/frames.ts';
-import { effectiveOwners, Standing, wantedOwners, withMember } from '../../src/steering/owners.ts';
-import { Steering } from '../../src/steering/steering.ts';
-import { Ties } from '../../src/steering/ties.ts';
+import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
+import { CommandKind, decodeCommand, encodeCommand } from '../../src/cluster/log/command.ts';
+import { noOwner, noSteering } from '../../src/cluster/log/steering-map.ts';
+import { countOf } from '../../src/replication/steering/buckets.ts';
+import { helloFrame, readAnswer, readHello } from '../../src/replication/steering/frames.ts';
+import {
+  effectiveOwners,
+  Standing,
+  wantedOwners,
+  withMember,
+} from '../../src/replication/steering/owners.ts';
+import { Steering } from '../../src/replication/steering/steering.ts';
+import { Ties } from '../../src/replication/steering/ties.ts';
+import { steeringProblems } from '../../src/wiring/status/steering-report.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 const { eligible, owner, spare, empty, faulty } = Standing;

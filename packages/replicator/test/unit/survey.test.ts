@@ -1,6 +1,6 @@
 import { ProposalUnknownError } from 'raft-ts';
 import { describe, expect, it, vi } from 'vitest';
-import { CommandKind, decodeCommand, encodeCommand } from '../../src/log/command.ts';
+import { CommandKind, decodeCommand, encodeCommand } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import type { SurveyReport } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';

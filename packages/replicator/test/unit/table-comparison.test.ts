@@ -1,12 +1,12 @@
 import { FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { KeyRanges } from '../../src/flows/key-ranges.ts';
+import { listRows, TableComparison } from '../../src/health/verify/table-comparison.ts';
+import { KeyRanges } from '../../src/replication/flows/key-ranges.ts';
 import {
   DifferenceKind,
   DifferenceList,
   decodeDifferences,
-} from '../../src/resync/difference-list.ts';
-import { listRows, TableComparison } from '../../src/verify/table-comparison.ts';
+} from '../../src/replication/resync/difference-list.ts';
 import { flowOf } from '../support/flows.ts';
 
 const INDEX = 10;

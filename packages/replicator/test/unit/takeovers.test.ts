@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { partName, Takeovers } from '../../src/path-checks/takeovers.ts';
+import { partName, Takeovers } from '../../src/health/path-checks/takeovers.ts';
 
 const routeTo = (network: string, origin = 'static') => ({
   ...{ network, origin, table: 254, mtu: 1_500 },

@@ -1,5 +1,9 @@
 import { expect, it } from 'vitest';
-import { type TokenRecord, TokenTable, tokenRecordsMax } from '../../src/log/token-table.ts';
+import {
+  type TokenRecord,
+  TokenTable,
+  tokenRecordsMax,
+} from '../../src/cluster/log/token-table.ts';
 
 function tableOf(records: readonly TokenRecord[]): TokenTable {
   const table = new TokenTable();

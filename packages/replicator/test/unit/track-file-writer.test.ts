@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { TrackFileWriter } from '../../src/group/track-file-writer.ts';
-import { ReplicatorCounters } from '../../src/metrics.ts';
+import { ReplicatorCounters } from '../../src/base/metrics.ts';
+import { TrackFileWriter } from '../../src/wiring/group/track-file-writer.ts';
 
 it('a write of the track file that fails is counted, and repeated until it succeeds', () => {
   let isFull = true;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { replicationDefaults } from '../../src/options.ts';
+import { replicationDefaults } from '../../src/base/options.ts';
 import { type FlowSpec, flowOf, Status } from '../support/flows.ts';
 import { WatchedNode, watchedCluster } from '../support/watched-cluster.ts';
 

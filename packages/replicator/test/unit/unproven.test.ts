@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { healthOf } from '../../sim/verdict/readings.ts';
-import { UntestedPaths } from '../../src/coverage/untested-paths.ts';
-import { FlowClasses } from '../../src/path-checks/flow-classes.ts';
-import { FlowFindings } from '../../src/path-checks/flow-findings.ts';
+import { UntestedPaths } from '../../src/health/coverage/untested-paths.ts';
+import { FlowClasses } from '../../src/health/path-checks/flow-classes.ts';
+import { FlowFindings } from '../../src/health/path-checks/flow-findings.ts';
 import { flowOf } from '../support/flows.ts';
 import { onPathSite } from '../support/simulated-site.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { pause } from '../../src/tasks.ts';
+import { pause } from '../../src/base/tasks.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

@@ -1,7 +1,7 @@
 import { ConntrackTcpFlag } from '@raftwall/netlink/constants';
 import { describe, expect, it } from 'vitest';
-import { isDataMessage } from '../../src/data-thread/messages/peer-message.ts';
-import { replicationDefaults } from '../../src/options.ts';
+import { replicationDefaults } from '../../src/base/options.ts';
+import { isDataMessage } from '../../src/replication/data-thread/messages/peer-message.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 

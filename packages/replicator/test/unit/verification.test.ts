@@ -1,6 +1,6 @@
 import { FlowAttribute, type FlowFields, OperationWriter } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import type { VerifyReport } from '../../src/views/admin-port.ts';
 import { expected, session } from '../support/expectations.ts';

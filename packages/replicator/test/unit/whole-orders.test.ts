@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { replicationDefaults } from '../../src/options.ts';
+import { replicationDefaults } from '../../src/base/options.ts';
 import { viewFlow } from '../../src/views/flow-view.ts';
 import { Admins } from '../support/admins.ts';
 import { site } from '../support/copying-site.ts';

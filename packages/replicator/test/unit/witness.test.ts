@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/log/command.ts';
+import { CommandKind } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';

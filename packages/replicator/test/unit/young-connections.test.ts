@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { DataEvent, portIdFactor } from '../../src/data-thread/messages/channel.ts';
-import { RecordReader } from '../../src/data-thread/messages/record-list.ts';
+import { DataEvent, portIdFactor } from '../../src/replication/data-thread/messages/channel.ts';
+import { RecordReader } from '../../src/replication/data-thread/messages/record-list.ts';
 import { flowOf, Status } from '../support/flows.ts';
 import { pair } from '../support/linked-loops.ts';
 

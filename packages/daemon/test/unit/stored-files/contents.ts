@@ -1,8 +1,12 @@
 import { join } from 'node:path';
 import { FlowKeyProbe, OperationWriter } from '@raftwall/flow-table';
 import { SetMerge, setId } from '@raftwall/replicator/sets';
-import type { SavedPage } from '../../../../replicator/src/ports.ts';
-import { flowsPage, keyPages, readPages } from '../../../../replicator/src/restore/saved-pages.ts';
+import type { SavedPage } from '../../../../replicator/src/base/ports.ts';
+import {
+  flowsPage,
+  keyPages,
+  readPages,
+} from '../../../../replicator/src/replication/restore/saved-pages.ts';
 import { flowOf } from '../../../../replicator/test/support/flows.ts';
 import { ChangeStore } from '../../../src/sets/uncommitted/change-store.ts';
 import { openMasterStore } from '../../../src/storage/master-store.ts';

@@ -4,7 +4,7 @@ import { deleted, Operation } from '@raftwall/replicator/sets';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { firstSeedOf, repetitions } from '../../../../raft-ts/test/size.ts';
-import { tenuresPage } from '../../../../replicator/src/restore/saved-pages.ts';
+import { tenuresPage } from '../../../../replicator/src/replication/restore/saved-pages.ts';
 import { messagesOf, newDirectory, openStore } from '../timeline/stores.ts';
 import { deleteOf, openFlows, openSets, pageOf, range } from './contents.ts';
 

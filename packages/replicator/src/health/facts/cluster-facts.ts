@@ -1,6 +1,6 @@
+import { listText } from '../../base/wording.ts';
 import type { PlanKind, Problem } from '../../views/health.ts';
 import type { BareStatus, MemberStatus } from '../../views/status.ts';
-import { listText } from '../../wording.ts';
 import { unintendedReasons } from '../registry/flow-kinds.ts';
 import { problem, rowOf } from '../registry/problems.ts';
 import { plainText, type Report } from '../report.ts';

@@ -1,5 +1,5 @@
 import type { ConnectionFailure, PeerContact } from 'raft-ts';
-import { canonicalIp, splitZone } from '../../flows/address.ts';
+import { canonicalIp, splitZone } from '../../base/address.ts';
 import type { Problem } from '../../views/health.ts';
 import { type HealthCode, problem } from '../registry/problems.ts';
 import { noDowngrade, upgradeSteps } from '../registry/shared-remedies.ts';

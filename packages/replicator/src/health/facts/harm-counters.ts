@@ -1,4 +1,4 @@
-import type { ReplicatorCounters } from '../../metrics.ts';
+import type { ReplicatorCounters } from '../../base/metrics.ts';
 import type { HealthCode } from '../registry/problems.ts';
 
 /** What it means when a counter rises. */

@@ -1,4 +1,4 @@
-import type { ReplicatorCounters } from '../../metrics.ts';
+import type { ReplicatorCounters } from '../../base/metrics.ts';
 import type { Problem } from '../../views/health.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import { problem } from '../registry/problems.ts';

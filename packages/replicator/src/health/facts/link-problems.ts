@@ -1,6 +1,6 @@
 import type { LinkStatus } from 'raft-ts';
+import { listText } from '../../base/wording.ts';
 import type { Problem } from '../../views/health.ts';
-import { listText } from '../../wording.ts';
 import { problem } from '../registry/problems.ts';
 
 /** A member whose links are all down has another problem. */

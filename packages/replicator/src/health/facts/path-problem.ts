@@ -1,5 +1,5 @@
-import type { PathFinding } from '../../path-checks/findings.ts';
 import type { Problem } from '../../views/health.ts';
+import type { PathFinding } from '../path-checks/findings.ts';
 import { problem } from '../registry/problems.ts';
 
 export function pathProblem(member: string, { message, subject, rejected }: PathFinding): Problem {

@@ -1,6 +1,6 @@
-import type { ProofFailure } from '../../proof/proof-messages.ts';
 import type { Proof, ProofResult } from '../../views/health.ts';
 import type { MemberStatus } from '../../views/status.ts';
+import type { ProofFailure } from '../proof/proof-messages.ts';
 
 /** A proof is made every two seconds. */
 const freshMs = 5_000;

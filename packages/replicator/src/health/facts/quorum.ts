@@ -1,6 +1,6 @@
+import { listText } from '../../base/wording.ts';
 import type { Problem } from '../../views/health.ts';
 import type { BareStatus, MemberStatus } from '../../views/status.ts';
-import { listText } from '../../wording.ts';
 import { problem } from '../registry/problems.ts';
 import { partnerOf } from './pair.ts';
 

@@ -1,4 +1,4 @@
-import { policyOf } from '../../role/modes/policies.ts';
+import { policyOf } from '../../cluster/role/modes/policies.ts';
 import type { BareStatus, GroupStatus } from '../../views/status.ts';
 import { rowOf } from '../registry/problems.ts';
 import type { Report } from '../report.ts';

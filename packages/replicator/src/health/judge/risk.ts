@@ -1,6 +1,6 @@
+import { listText } from '../../base/wording.ts';
 import type { Problem } from '../../views/health.ts';
 import type { BareStatus } from '../../views/status.ts';
-import { listText } from '../../wording.ts';
 import { isSilent } from '../facts/quorum.ts';
 import { rowOf } from '../registry/problems.ts';
 import { type GroupTraffic, survivalText } from '../summary.ts';

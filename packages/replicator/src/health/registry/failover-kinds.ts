@@ -1,4 +1,4 @@
-import type { NotReadyReason } from '../../role/not-ready.ts';
+import type { NotReadyReason } from '../../cluster/role/not-ready.ts';
 import { momentMs, type ProblemKind } from './problem-kind.ts';
 import { deadInterface, failedDisk, readinessCauses, unready } from './shared-causes.ts';
 import { pairFailover } from './shared-remedies.ts';

@@ -1,5 +1,5 @@
-import type { ProofReason } from '../../proof/proof-messages.ts';
 import { drillRemedy, type UnreplicatedReason } from '../../views/reasons.ts';
+import type { ProofReason } from '../proof/proof-messages.ts';
 import { momentMs, type ProblemKind } from './problem-kind.ts';
 import { allowAsymmetry } from './shared-remedies.ts';
 

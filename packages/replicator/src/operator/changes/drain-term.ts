@@ -1,5 +1,5 @@
+import { pause } from '../../base/tasks.ts';
 import { isUp } from '../../health/facts/own-plans.ts';
-import { pause } from '../../tasks.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import type { StatusBoard } from '../status/status-board.ts';

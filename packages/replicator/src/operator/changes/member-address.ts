@@ -1,4 +1,4 @@
-import { canonicalIp, isLinkLocal, isUsableZone } from '../../flows/address.ts';
+import { canonicalIp, isLinkLocal, isUsableZone } from '../../base/address.ts';
 
 /** Why no member could dial this `host:port`, as far as its zone shows; null if nothing is wrong. */
 export function addressProblem(text: string): string | null {

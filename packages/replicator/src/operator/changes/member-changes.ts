@@ -1,17 +1,17 @@
 import { ConfigChangeInProgressError, LearnerNotLevelError, NotLeaderError } from 'raft-ts';
-import { behindOf } from '../../cluster/join-progress.ts';
-import { RefusalError } from '../../errors.ts';
+import { RefusalError } from '../../base/errors.ts';
+import type { MemberChange } from '../../base/ports.ts';
+import { pause, until } from '../../base/tasks.ts';
+import { requireQuorum } from '../../cluster/calls/quorum.ts';
+import { isWitness } from '../../cluster/log/cluster-state.ts';
+import { behindOf } from '../../cluster/members/join-progress.ts';
+import { policyOf } from '../../cluster/role/modes/policies.ts';
 import { isBackup } from '../../health/facts/hidden-master.ts';
 import { partnerOf } from '../../health/facts/pair.ts';
-import { isWitness } from '../../log/cluster-state.ts';
-import type { MemberChange } from '../../ports.ts';
-import { policyOf } from '../../role/modes/policies.ts';
-import { pause, until } from '../../tasks.ts';
+import type { SwitchoverOptions } from '../../moves/switchover.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
-import { requireQuorum } from '../member/quorum.ts';
 import type { HealthSources, StatusBoard } from '../status/status-board.ts';
 import { addressProblem, isSameEndpoint } from './member-address.ts';
-import type { SwitchoverOptions } from './switchover.ts';
 
 /** Between two attempts at a change, or at leadership. */
 const retryMs = 200;

@@ -1,20 +1,20 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { pack, unpack } from 'msgpackr';
-import { standbysOf } from '../../coverage/coverage-board.ts';
-import { ExplainTopic, findingsIn, type Matches } from '../../coverage/explain-answers.ts';
-import { type FoundFlow, survivalOf } from '../../coverage/flow-survival.ts';
-import { RefusalError } from '../../errors.ts';
-import { packFlows, unpackFlows } from '../../flows/packed-flows.ts';
-import { isClosedTcp } from '../../flows/tcp-tracking.ts';
-import { isWitness } from '../../log/cluster-state.ts';
-import { Turns } from '../../tasks.ts';
-import { Seen } from '../../traffic/carried-flows.ts';
+import { RefusalError } from '../../base/errors.ts';
+import { Turns } from '../../base/tasks.ts';
+import { requireQuorum, throughLog } from '../../cluster/calls/quorum.ts';
+import { isWitness } from '../../cluster/log/cluster-state.ts';
+import { standbysOf } from '../../health/coverage/coverage-board.ts';
+import { ExplainTopic, findingsIn, type Matches } from '../../health/coverage/explain-answers.ts';
+import { type FoundFlow, survivalOf } from '../../health/coverage/flow-survival.ts';
+import { Seen } from '../../health/traffic/carried-flows.ts';
+import { packFlows, unpackFlows } from '../../replication/flows/packed-flows.ts';
+import { isClosedTcp } from '../../replication/flows/tcp-tracking.ts';
 import type { FlowQuery } from '../../views/admin-port.ts';
 import type { Explanation, FlowPath } from '../../views/coverage.ts';
 import { compileQuery, viewFlow } from '../../views/flow-view.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
-import { requireQuorum, throughLog } from '../member/quorum.ts';
 
 /** How many flows one request explains. */
 export const explainLimits = { default: 20, max: 250 } as const;

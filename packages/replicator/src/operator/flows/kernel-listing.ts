@@ -1,5 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { Turns } from '../../tasks.ts';
+import { Turns } from '../../base/tasks.ts';
 import type { FlowPage, FlowQuery, FlowView } from '../../views/admin-port.ts';
 import { compileQuery, viewFlow } from '../../views/flow-view.ts';
 import { type KernelSnapshot, positionOf } from '../member/kernel-snapshot.ts';

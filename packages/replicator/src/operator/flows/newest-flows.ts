@@ -1,7 +1,7 @@
-import { formats, topic } from '../../calls/topic.ts';
-import { copiedWindowMs, rareWindowMs } from '../../options.ts';
-import { activeOf } from '../../role/state.ts';
-import { pause, until } from '../../tasks.ts';
+import { copiedWindowMs, rareWindowMs } from '../../base/options.ts';
+import { pause, until } from '../../base/tasks.ts';
+import { formats, topic } from '../../cluster/calls/topic.ts';
+import { activeOf } from '../../cluster/role/state.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 
 /** The log index at which a member has committed the flows that its kernel had when it was asked. */

@@ -1,7 +1,7 @@
 import { type FlowFields, FlowRecord, OperationReader } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
-import { isClosingTcp } from '../../flows/flow-progress.ts';
-import { Alarm } from '../../tasks.ts';
+import { Alarm } from '../../base/tasks.ts';
+import { isClosingTcp } from '../../replication/flows/flow-progress.ts';
 import type { FlowEvent, FlowQuery } from '../../views/admin-port.ts';
 import { compileQuery, viewFlow } from '../../views/flow-view.ts';
 import { Owners } from './owners.ts';

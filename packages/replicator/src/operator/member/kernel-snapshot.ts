@@ -7,9 +7,9 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 import { AF_INET, AF_INET6 } from '@raftwall/netlink/constants';
-import { RefusalError } from '../../errors.ts';
-import { copyOfFlow } from '../../flows/packed-flows.ts';
-import type { KernelView } from '../../ports.ts';
+import { RefusalError } from '../../base/errors.ts';
+import type { KernelView } from '../../base/ports.ts';
+import { copyOfFlow } from '../../replication/flows/packed-flows.ts';
 
 export type FlowTest = (flow: FlowFields) => boolean;
 

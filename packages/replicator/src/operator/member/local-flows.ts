@@ -1,5 +1,5 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { Matches } from '../../coverage/explain-answers.ts';
+import type { Matches } from '../../health/coverage/explain-answers.ts';
 import type { FlowOrder, FlowQuery } from '../../views/admin-port.ts';
 import type { KernelSnapshot } from './kernel-snapshot.ts';
 

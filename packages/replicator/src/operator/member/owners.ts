@@ -1,5 +1,5 @@
 import type { FlowFields, FlowKeyFields } from '@raftwall/flow-table';
-import { activeOf } from '../../role/state.ts';
+import { activeOf } from '../../cluster/role/state.ts';
 import type { TableNode } from './table-node.ts';
 
 /** Whose kernel is the truth about a flow: the active node of its traffic group, at the time this is made. */

@@ -1,7 +1,7 @@
+import type { Activity, Clock } from '../../base/ports.ts';
+import type { Takeover } from '../../cluster/log/activation-log.ts';
+import type { Role } from '../../cluster/role/state.ts';
 import { viewTakeover } from '../../health/failover-history.ts';
-import type { Takeover } from '../../log/activation-log.ts';
-import type { Activity, Clock } from '../../ports.ts';
-import type { Role } from '../../role/state.ts';
 import type { Failover } from '../../views/health.ts';
 
 /** How this node became active in a traffic group. The times are monotonic. */

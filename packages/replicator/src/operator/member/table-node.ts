@@ -1,8 +1,8 @@
 import type { FlowTable } from '@raftwall/flow-table';
-import type { GroupSelectors } from '../../flows/group-selectors.ts';
-import type { ClusterState } from '../../log/cluster-state.ts';
-import type { ReplicationOptions } from '../../options.ts';
-import type { Clock } from '../../ports.ts';
+import type { ReplicationOptions } from '../../base/options.ts';
+import type { Clock } from '../../base/ports.ts';
+import type { ClusterState } from '../../cluster/log/cluster-state.ts';
+import type { GroupSelectors } from '../../replication/flows/group-selectors.ts';
 
 /** A member as whoever looks at flows sees it: it has the table, and knows which group each flow belongs to. */
 export interface TableNode {

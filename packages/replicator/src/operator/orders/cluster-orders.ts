@@ -1,6 +1,6 @@
-import { RefusalError } from '../../errors.ts';
-import { isWitness } from '../../log/cluster-state.ts';
-import { sampleFlowsMax } from '../../log/event-log.ts';
+import { RefusalError } from '../../base/errors.ts';
+import { isWitness } from '../../cluster/log/cluster-state.ts';
+import { sampleFlowsMax } from '../../cluster/log/event-log.ts';
 import type { FlowOrder, FlowOrderResult } from '../../views/admin-port.ts';
 import type { FlowListing } from '../flows/flow-listing.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';

@@ -1,8 +1,8 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { type Matches, matchKernel } from '../../coverage/explain-answers.ts';
-import type { Firewall } from '../../firewall/firewall.ts';
-import { Turns } from '../../tasks.ts';
+import { Turns } from '../../base/tasks.ts';
+import { type Matches, matchKernel } from '../../health/coverage/explain-answers.ts';
 import type { FlowOrder, FlowQuery } from '../../views/admin-port.ts';
+import type { Firewall } from '../../wiring/firewall/firewall.ts';
 import { type FlowTest, KernelSnapshot } from '../member/kernel-snapshot.ts';
 import type { LocalFlows, StepResult } from '../member/local-flows.ts';
 import { isInCharge } from './flow-orders.ts';

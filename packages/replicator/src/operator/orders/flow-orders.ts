@@ -1,8 +1,8 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
-import { WriteResult } from '../../data-thread/messages/peer-message.ts';
-import { Reason } from '../../data-thread/planner/plan-facts.ts';
-import type { Firewall } from '../../firewall/firewall.ts';
-import type { TrafficGroup } from '../../group/traffic-group.ts';
+import { WriteResult } from '../../replication/data-thread/messages/peer-message.ts';
+import { Reason } from '../../replication/data-thread/planner/plan-facts.ts';
+import type { Firewall } from '../../wiring/firewall/firewall.ts';
+import type { TrafficGroup } from '../../wiring/group/traffic-group.ts';
 
 /** Whether this kernel decides about the group's flows. With a quorum, a standby that forwards leaves that to the active node. */
 export function isInCharge({ applier, activity, parts }: TrafficGroup): boolean {

@@ -1,4 +1,4 @@
-import { formats, topic } from '../../calls/topic.ts';
+import { formats, topic } from '../../cluster/calls/topic.ts';
 import type { FlowOrder } from '../../views/admin-port.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import type { StepResult } from '../member/local-flows.ts';

@@ -1,8 +1,8 @@
+import type { Logger } from '../../base/ports.ts';
+import { Alarm, nextBeatMs } from '../../base/tasks.ts';
 import { alarmKey } from '../../health/judge/alarms.ts';
 import { rowOf } from '../../health/registry/problems.ts';
 import type { UnplannedFailover } from '../../health/unplanned-failovers.ts';
-import type { Logger } from '../../ports.ts';
-import { Alarm, nextBeatMs } from '../../tasks.ts';
 import type { Problem } from '../../views/health.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';

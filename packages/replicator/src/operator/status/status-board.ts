@@ -1,5 +1,9 @@
 import type { LinkStatus, PeerContact } from 'raft-ts';
-import { behindOf } from '../../cluster/join-progress.ts';
+import type { VrrpMode } from '../../base/options.ts';
+import type { ConsensusMember, ConsensusStatus } from '../../base/ports.ts';
+import { isWitness } from '../../cluster/log/cluster-state.ts';
+import { behindOf } from '../../cluster/members/join-progress.ts';
+import { policyOf } from '../../cluster/role/modes/policies.ts';
 import { type Evidence, factsOf } from '../../health/facts/cluster-facts.ts';
 import {
   type ConnectionProblem,
@@ -15,14 +19,10 @@ import { quorumText, silentMsMax } from '../../health/facts/quorum.ts';
 import { forwardingStandbys } from '../../health/facts/traffic.ts';
 import { faultProblem } from '../../health/facts/vrrp-fault.ts';
 import { emptyMemory, healthOf, judge } from '../../health/judge/judge.ts';
+import { mergedStatus, type PathStatus } from '../../health/path-checks/findings.ts';
 import { problem } from '../../health/registry/problems.ts';
 import { decodeReport, encodeReport, lossyModesOf, type Report } from '../../health/report.ts';
-import { isWitness } from '../../log/cluster-state.ts';
 import type { MoveBars } from '../../moves/move-bars.ts';
-import type { VrrpMode } from '../../options.ts';
-import { mergedStatus, type PathStatus } from '../../path-checks/findings.ts';
-import type { ConsensusMember, ConsensusStatus } from '../../ports.ts';
-import { policyOf } from '../../role/modes/policies.ts';
 import type { Health, Problem } from '../../views/health.ts';
 import type { BareStatus, GroupStatus, MemberStatus, NodeStatus } from '../../views/status.ts';
 import type { AdministeredNode, KernelSide } from '../member/administered-node.ts';

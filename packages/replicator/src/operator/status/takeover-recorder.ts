@@ -1,10 +1,10 @@
-import { giveAnswer } from '../../calls/answer.ts';
+import { countBy } from '../../base/metrics.ts';
+import { giveAnswer } from '../../cluster/calls/answer.ts';
+import { encodeTakeover, type Takeover, takeoverTopic } from '../../cluster/log/activation-log.ts';
+import { CommandKind } from '../../cluster/log/command.ts';
 import { causeMs, causeOf, type FoundCause, reportMs } from '../../health/failover-cause.ts';
 import { takeoversOf } from '../../health/failover-history.ts';
 import { UnplannedFailovers } from '../../health/unplanned-failovers.ts';
-import { encodeTakeover, type Takeover, takeoverTopic } from '../../log/activation-log.ts';
-import { CommandKind } from '../../log/command.ts';
-import { countBy } from '../../metrics.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import type { AdministeredNode } from '../member/administered-node.ts';
 import type { Promotion } from '../member/promotion-times.ts';

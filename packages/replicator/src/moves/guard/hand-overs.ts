@@ -1,0 +1,70 @@
+import { until } from '../../base/tasks.ts';
+import type {
+  AdministeredGroup,
+  AdministeredNode,
+} from '../../operator/member/administered-node.ts';
+import type { MoveBars } from '../move-bars.ts';
+import type { Switchover } from '../switchover.ts';
+import type { MoveGuard, OwnReturn } from './move-guard.ts';
+import { pendingMs } from './move-progress.ts';
+
+export interface HandOversDependencies {
+  readonly bars: MoveBars;
+  readonly guard: MoveGuard;
+  readonly switchover: Pick<Switchover, 'runWhenReady'>;
+}
+
+/** A target that has learnt of its failure is not ready in the log by then. */
+const barMs = 2_000;
+
+/**
+ * On a MASTER with a failed path: has its hand-over judged by the sessions that still work.
+ * Other sessions are failing meanwhile, so the move does not wait for that.
+ */
+export class HandOvers {
+  readonly #node: AdministeredNode;
+  readonly #dependencies: HandOversDependencies;
+
+  constructor(node: AdministeredNode, dependencies: HandOversDependencies) {
+    this.#node = node;
+    this.#dependencies = dependencies;
+  }
+
+  /** This MASTER has begun to give the group away. */
+  begin(name: string): void {
+    const group = this.#node.parts.firewall?.groups?.find((it) => it.name === name);
+    if (group && !this.#dependencies.guard.isBusy) void this.#follow(group);
+  }
+
+  async #follow(group: AdministeredGroup): Promise<void> {
+    const { options, dependencies } = this.#node;
+    const { state, clock } = dependencies;
+    const { guard, switchover } = this.#dependencies;
+    const isReady = (id: string): boolean => state.member(id)?.ready === true;
+    const others = state.members().filter(({ id }) => id !== options.node);
+    const targets = others.map(({ id }) => id).filter(isReady);
+    const ownReturn: OwnReturn = {
+      isAlways: false,
+      run: () => {
+        this.#setReclaiming(group, true);
+        return switchover.runWhenReady(options.node, group.name);
+      },
+    };
+    const groups = [group.name];
+    const move = await guard.begin(
+      { id: this.#node.newId(), kind: 'hand-over', groups, targets },
+      ownReturn,
+    );
+    await until(clock, () => !group.state.paths.givesWay, { timeoutMs: pendingMs });
+    // The path works again, or the standby has failed too.
+    if (group.activity.mastering) move.cancel();
+    const { target, hasReturned } = await move.outcome;
+    if (hasReturned) await until(clock, () => !isReady(target), { timeoutMs: barMs });
+    this.#setReclaiming(group, false);
+  }
+
+  #setReclaiming(group: AdministeredGroup, isReclaiming: boolean): void {
+    this.#dependencies.bars.setReclaiming(group.name, isReclaiming);
+    group.dispatch({ kind: 'poll' });
+  }
+}

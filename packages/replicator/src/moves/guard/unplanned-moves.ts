@@ -1,0 +1,107 @@
+import { listText } from '../../base/wording.ts';
+import { activeOf } from '../../cluster/role/state.ts';
+import type {
+  AdministeredGroup,
+  AdministeredNode,
+} from '../../operator/member/administered-node.ts';
+import type { DrillTraffic } from '../../views/admin-port.ts';
+import type { MoveBars } from '../move-bars.ts';
+import { expectMove } from './guard-topic.ts';
+import { sparseMs } from './judgement.ts';
+import { pendingMs } from './move-progress.ts';
+
+type Result = Pick<DrillTraffic, 'result' | 'message'>;
+type PathChecks = NonNullable<AdministeredGroup['reach']>;
+
+interface Arrival {
+  readonly origin: string;
+  readonly atMs: number;
+  /** That of an earlier move, which this one may disprove. */
+  readonly failure: string | null;
+}
+
+/**
+ * On a firewall that takes over: records whether the traffic flows after a move that no origin judges, such as a crash.
+ * It only listens, because there is no traffic from before to compare with, and no firewall to return to.
+ */
+export class UnplannedMoves {
+  readonly #node: AdministeredNode;
+  readonly #bars: MoveBars | undefined;
+  /** By traffic group: until when a move is one that its origin judges. */
+  readonly #expected = new Map<string, number>();
+  readonly #arrivals = new Map<string, Arrival>();
+  /** By traffic group: the active node, as of the last check at which this firewall was a standby. */
+  readonly #origins = new Map<string, string>();
+
+  constructor(node: AdministeredNode, bars: MoveBars | undefined) {
+    this.#bars = bars;
+    this.#node = node;
+    node.parts.calls.serve(expectMove, ({ groups, isExpected }) => {
+      const untilMs = isExpected ? node.dependencies.clock.nowMs() + pendingMs : 0;
+      for (const { name } of node.options.groups)
+        if (groups.includes(name)) this.#expected.set(name, untilMs);
+      return true;
+    });
+  }
+
+  /** Call it regularly. */
+  check(): void {
+    for (const group of this.#node.parts.firewall?.groups ?? []) {
+      if (!group.reach) continue;
+      this.#noteArrival(group);
+      this.#conclude(group, group.reach);
+    }
+  }
+
+  #noteArrival({ name, activity }: AdministeredGroup): void {
+    const { options, dependencies, parts } = this.#node;
+    const active = activeOf(dependencies.state.group(name)) ?? options.node;
+    if (!activity.mastering && active !== options.node) this.#origins.set(name, active);
+    // The survivor of a pair has no quorum, so it cannot become active.
+    const hasTakenOver = active === options.node || !parts.consensus.status().quorum;
+    const origin = this.#origins.get(name);
+    if (origin === undefined || !activity.mastering || !hasTakenOver) return;
+    const atMs = dependencies.clock.nowMs();
+    const isExpected = atMs < (this.#expected.get(name) ?? 0);
+    if (!isExpected)
+      this.#arrivals.set(name, { origin, atMs, failure: this.#bars?.failure ?? null });
+    this.#origins.delete(name);
+    this.#expected.delete(name);
+  }
+
+  #conclude({ name, activity }: AdministeredGroup, reach: PathChecks): void {
+    const { options, dependencies, events } = this.#node;
+    const arrival = this.#arrivals.get(name);
+    if (arrival === undefined) return;
+    const isEarly = dependencies.clock.nowMs() < arrival.atMs + sparseMs || reach.isArriving;
+    const { answered, silent } = reach.traffic.watchAnswers();
+    const isComplete = answered.length > 0 && silent.length === 0;
+    if (activity.mastering && isEarly && !isComplete) return;
+    reach.traffic.endWatch();
+    this.#arrivals.delete(name);
+    const failure = reach.statusOf(options.node)?.findings.find(({ state }) => state === 'fails');
+    const result: Result = failure
+      ? { result: 'failed', message: `${failure.message}.` }
+      : resultOf(answered, silent);
+    if (result.result === 'passed' && this.#bars?.failure === arrival.failure) this.#bars.forgive();
+    events.noteAction({
+      kind: 'move',
+      atMs: Date.now(),
+      move: 'failover',
+      origin: arrival.origin,
+      target: options.node,
+      isUndone: false,
+      ...result,
+    });
+  }
+}
+
+/** The answers on one interface may be those of a session with the firewall itself. */
+function resultOf(answered: readonly string[], silent: readonly string[]): Result {
+  if (answered.length === 0)
+    return { result: 'untested', message: 'raftwalld saw no TCP traffic to judge it by.' };
+  const answers = `Hosts on ${listText(answered)} answered TCP traffic.`;
+  if (silent.length === 0) return { result: 'passed', message: answers };
+  const message = `${answers} No host on ${listText(silent)} did.`;
+  return { result: answered.length > 1 ? 'passed' : 'untested', message };
+}

@@ -1,0 +1,129 @@
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { Alarm } from '../../base/tasks.ts';
+import { KeyMemory } from '../flows/key-memory.ts';
+import { KeyQueue } from '../flows/key-queue.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { TableContext } from '../group-context.ts';
+import type { Outbox } from './outbox.ts';
+
+/** The flows of one delay, oldest first. */
+interface Line {
+  readonly keys: KeyQueue;
+  /** The keys in runs that are due together. */
+  readonly runs: { dueMs: number; count: number }[];
+}
+
+const Note = { waiting: 1, closed: 2, due: 3 } as const;
+const flowsRemembered = 1 << 19;
+/** For each delay: about 1,600,000 IPv4 flows. A flow beyond that is replicated at once. */
+const lineBytesMax = 32 * 1024 * 1024;
+/** A flow is due this part of its delay late at most. */
+const tolerance = 0.02;
+const keysPerTurn = 4_096;
+const pageFlows = 500;
+
+/** Flows in mode `delayed` that are too young to be replicated. One that closes in time costs no look-up and no log entry. */
+export class DelayedFlows {
+  readonly #context: TableContext;
+  readonly #outbox: Outbox;
+  readonly #lines = new Map<number, Line>();
+  /** A forgotten note costs a look-up. */
+  readonly #notes = new KeyMemory(flowsRemembered);
+  readonly #probe = new FlowKeyProbe();
+  readonly #alarm: Alarm;
+  /** When the page that the data thread works on was due; infinite without one. */
+  #releasedDueMs = Number.POSITIVE_INFINITY;
+
+  constructor(context: TableContext, outbox: Outbox) {
+    this.#outbox = outbox;
+    this.#context = context;
+    this.#alarm = new Alarm(context.clock, () => void this.#releaseDue());
+  }
+
+  /** For how long a flow has been due and has had to wait; 0 if none has. */
+  get overdueMs(): number {
+    return Math.max(
+      0,
+      this.#context.clock.nowMs() - Math.min(this.#releasedDueMs, this.#nextDueMs),
+    );
+  }
+
+  isWaiting(probe: FlowKeyProbe): boolean {
+    return this.#lines.size > 0 && this.#notes.recall(probe) === Note.waiting;
+  }
+
+  /** An event of a flow that is not replicated yet. @returns whether it stays so for now */
+  defer(probe: FlowKeyProbe, flow: FlowFields, afterMs: number): boolean {
+    if (isClosedTcp(flow)) {
+      this.close(probe);
+      return true;
+    }
+    const note = this.#notes.recall(probe);
+    return note === Note.waiting || (note !== Note.due && this.#add(probe, afterMs));
+  }
+
+  close(probe: FlowKeyProbe): void {
+    if (this.#lines.size > 0) this.#notes.remember(probe, Note.closed);
+  }
+
+  /** Ends every delay: another node is about to take over. */
+  expedite(): void {
+    const nowMs = this.#context.clock.nowMs();
+    for (const { runs } of this.#lines.values()) {
+      for (const run of runs) run.dueMs = Math.min(run.dueMs, nowMs);
+    }
+    void this.#releaseDue();
+  }
+
+  /** Events were not seen for a while. */
+  forgetNotes(): void {
+    this.#notes.clear();
+  }
+
+  get #nextDueMs(): number {
+    let dueMs = Number.POSITIVE_INFINITY;
+    for (const { runs } of this.#lines.values()) dueMs = Math.min(dueMs, runs[0]?.dueMs ?? dueMs);
+    return dueMs;
+  }
+
+  #add(probe: FlowKeyProbe, afterMs: number): boolean {
+    const line = this.#lines.get(afterMs) ?? { keys: new KeyQueue(lineBytesMax), runs: [] };
+    this.#lines.set(afterMs, line);
+    if (!line.keys.push(probe)) return false;
+    this.#notes.remember(probe, Note.waiting);
+    const earliestMs = this.#context.clock.nowMs() + afterMs;
+    const last = line.runs.at(-1);
+    if (last !== undefined && last.dueMs >= earliestMs) last.count += 1;
+    else line.runs.push({ dueMs: earliestMs + tolerance * afterMs, count: 1 });
+    this.#alarm.set(line.runs[0]!.dueMs);
+    return true;
+  }
+
+  async #releaseDue(): Promise<void> {
+    const { clock, dataThread, dispatch } = this.#context;
+    if (Number.isFinite(this.#releasedDueMs)) return;
+    while (this.#nextDueMs <= clock.nowMs() && this.#outbox.hasRoom) {
+      const page: FlowRecord[] = [];
+      this.#releasedDueMs = this.#nextDueMs;
+      for (const line of this.#lines.values()) this.#take(line, clock.nowMs(), page);
+      if (page.length === 0) break;
+      await dataThread.openDelayed(page).catch(() => dispatch({ kind: 'events-lost' }));
+    }
+    this.#releasedDueMs = Number.POSITIVE_INFINITY;
+    this.#alarm.set(Math.max(this.#nextDueMs, clock.nowMs() + 1));
+  }
+
+  #take({ keys, runs }: Line, nowMs: number, page: FlowRecord[]): void {
+    for (let left = keysPerTurn; left > 0 && page.length < pageFlows; left -= 1) {
+      const run = runs[0];
+      if (run === undefined || run.dueMs > nowMs) return;
+      run.count -= 1;
+      if (run.count === 0) runs.shift();
+      keys.shift(this.#probe);
+      if (this.#notes.recall(this.#probe) > Note.waiting) continue;
+      this.#notes.remember(this.#probe, Note.due);
+      page.push(new FlowRecord());
+      this.#probe.unpack(page.at(-1)!);
+    }
+  }
+}

@@ -1,0 +1,132 @@
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { WaitingList } from '../../base/waiting-list.ts';
+import type { ForeignDeletes } from '../ended/foreign-deletes.ts';
+import { LostAddresses } from '../ended/lost-addresses.ts';
+import { SlotFlag } from '../flows/local-flag.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+import type { TableContext } from '../group-context.ts';
+import type { Applier } from '../inject/applier.ts';
+import { isSuspectDestroy } from '../kernel/entry-timeouts.ts';
+import type { CaptureWindow } from './capture-window.ts';
+
+export interface DestroysContext extends TableContext {
+  readonly applier: Applier;
+  readonly window: CaptureWindow;
+  readonly foreignDeletes: ForeignDeletes;
+  /** The kernel may have lost a flow with an address, and there is no row yet to note that on. */
+  readonly onUnnotedLoss: () => void;
+}
+
+/** Times `destroyHoldMs`, which is at least three VRRP adverts. If a lost address moves the traffic at all, it has by then. */
+const stayedDeferrals = 10;
+/** The kernel walks its whole table in a background job. */
+const cleanUpMsMax = 10_000;
+
+/** Decides what the DESTROY of a replicated flow means: a delete in the log, a deferred delete, or a flow to restore. */
+export class Destroys {
+  /** The deletes of the flows that use them wait. */
+  readonly lostAddresses: LostAddresses;
+  readonly #context: DestroysContext;
+  readonly #deferred: WaitingList<FlowFields>;
+  readonly #probe = new FlowKeyProbe();
+  readonly #row = new FlowRecord();
+  #vipLostAtMs = Number.NEGATIVE_INFINITY;
+  #isVipBack = false;
+
+  constructor(context: DestroysContext) {
+    this.#context = context;
+    const { destroyHoldMs, deferredDestroysMax } = context.options.capture;
+    this.lostAddresses = new LostAddresses(stayedDeferrals * destroyHoldMs, context.clock);
+    this.#deferred = new WaitingList(destroyHoldMs, deferredDestroysMax, context.clock, (flow) =>
+      this.#onReleased(flow),
+    );
+  }
+
+  deferFor(destroyHoldMs: number): void {
+    this.lostAddresses.keepFor(stayedDeferrals * destroyHoldMs);
+    this.#deferred.waitMs = destroyHoldMs;
+  }
+
+  /** Whether the delete of the row with this key has to wait. */
+  isDelayed(probe: FlowKeyProbe): boolean {
+    const { table } = this.#context;
+    const slot = table.findProbe(probe);
+    if (slot < 0) return false;
+    table.read(slot, this.#row);
+    return this.lostAddresses.areUsedBy(this.#row);
+  }
+
+  onVip(isPresent: boolean): void {
+    this.#isVipBack = isPresent;
+    if (!isPresent) this.#vipLostAtMs = this.#context.clock.nowMs();
+  }
+
+  /** The kernel may still be destroying the masqueraded flows of a lost VIP when the VIP is back. Whether this DESTROY may be one of those. */
+  isOfReturnedVip(entry: FlowFields, portId: number): boolean {
+    if (!this.#isVipBack || (entry.status & ConntrackStatus.sourceNat) === 0) return false;
+    return (
+      isSuspectDestroy(entry, portId) &&
+      this.#context.clock.nowMs() < this.#vipLostAtMs + cleanUpMsMax
+    );
+  }
+
+  clear(): void {
+    this.lostAddresses.clear();
+    this.#deferred.clear();
+  }
+
+  /** @param portId of the program that has deleted the flow; 0 for the kernel */
+  handle(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
+    if (portId !== 0 && this.#isRestored(probe, flow, portId)) return;
+    if (isSuspectDestroy(flow, portId)) this.#defer(probe, flow);
+    else this.end(probe, flow, portId !== 0);
+  }
+
+  /** The tuple has a new flow, so a deferred delete of the old one is due. */
+  onReuse(probe: FlowKeyProbe): void {
+    if (this.#deferred.size > 0) this.#deferred.release(probe.text());
+  }
+
+  end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
+    const { window } = this.#context;
+    // The epoch may end before the delete is committed.
+    this.#mark(probe, SlotFlag.destroyedHere);
+    window.end(probe, flow, isRevoked);
+  }
+
+  /** Until it is clear that no address has gone with the flow. */
+  #defer(probe: FlowKeyProbe, flow: FlowFields): void {
+    const { window, onUnnotedLoss } = this.#context;
+    // A pending operation may replace the row, and its flags with it.
+    if (!this.#mark(probe, SlotFlag.cutShort) || window.pendingKind(probe)) onUnnotedLoss();
+    if (!this.lostAddresses.areUsedBy(flow)) this.#deferred.add(probe.text(), copyOfFlow(flow));
+  }
+
+  /** An operator's delete is replicated, unless the configuration says otherwise. */
+  #isRestored(probe: FlowKeyProbe, flow: FlowFields, portId: number): boolean {
+    const { table, window, foreignDeletes, applier } = this.#context;
+    const slot = table.findProbe(probe);
+    const isWanted = this.#context.options.capture.foreignDeletes === 'restore';
+    const isRestored = isWanted && slot >= 0 && !window.pendingKind(probe);
+    foreignDeletes.note(portId, isRestored ? 'restored' : 'replicated', flow);
+    if (isRestored) applier.restore(slot);
+    return isRestored;
+  }
+
+  #onReleased(flow: FlowFields): void {
+    const { window } = this.#context;
+    const probe = this.#probe.set(flow);
+    if (!window.isKnown(probe) || this.lostAddresses.areUsedBy(flow)) return;
+    this.end(probe, flow);
+    window.flush();
+  }
+
+  /** @returns whether the flow has a row */
+  #mark(probe: FlowKeyProbe, flag: number): boolean {
+    const { table } = this.#context;
+    const slot = table.findProbe(probe);
+    if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) | flag);
+    return slot >= 0;
+  }
+}

@@ -1,0 +1,134 @@
+import { countBy } from '../../base/metrics.ts';
+import { Alarm, readEvents } from '../../base/tasks.ts';
+import { CaptureState, CommandKind, encodeCommand } from '../../cluster/log/command.ts';
+import type { CaptureParts } from './capture.ts';
+
+const retryMs = 100;
+
+/** What a heartbeat reports. */
+export interface HeartbeatSource {
+  /** 0 while the node does not capture. */
+  readonly epoch: number;
+  /** The kernel may have flows that capture has missed. */
+  readonly hasGap: boolean;
+  readonly oldestUncommittedMs: number;
+  /** The newest `FlowCounts` of this epoch as JSON, or empty. */
+  readonly coverage: string;
+}
+
+interface Moment {
+  readonly ms: number;
+  readonly index: number;
+}
+
+/** The active node's entry in the log that shows that it runs, and whether the log has the flows of its kernel. */
+export class Heartbeat {
+  readonly #context: CaptureParts;
+  readonly #source: () => HeartbeatSource;
+  readonly #alarm: Alarm;
+  /** When the next one is due. */
+  #dueAtMs = 0;
+  /** The one that is due waits for the flows captured before this moment to be committed. */
+  #asOf: Moment | null = null;
+  /** The newest entry that asked for one. The applied index moves only after a run of entries. */
+  #askedIndex = 0;
+  /** Capture has had every event from before this entry was applied. */
+  #readIndex = 0;
+  #isReading = false;
+  #proposing = 0;
+
+  constructor(context: CaptureParts, source: () => HeartbeatSource) {
+    this.#context = context;
+    this.#source = source;
+    this.#alarm = new Alarm(context.clock, () => this.check());
+  }
+
+  /** Sends one if it is due. */
+  check(): void {
+    const { clock, consensus } = this.#context;
+    const nowMs = clock.nowMs();
+    if (this.#proposing > 0) return;
+    if (nowMs < this.#dueAtMs) {
+      this.#alarm.set(this.#dueAtMs);
+      return;
+    }
+    const source = this.#source();
+    if (source.epoch === 0) return;
+    if (this.#asOf === null) void this.#readEvents();
+    const isKnown =
+      this.#asOf !== null && this.#stateOf(source, this.#asOf) !== CaptureState.unknown;
+    if (consensus.isGuest || (isKnown && consensus.status().quorum)) this.send();
+  }
+
+  /** A member waits for one, since the entry at this index. */
+  hurry(index: number = this.#askedIndex): void {
+    this.#dueAtMs = 0;
+    this.#asOf = null;
+    this.#askedIndex = index;
+    this.check();
+  }
+
+  /** Proposes one at once, if this node is active. */
+  send(): void {
+    const { consensus, counters, clock, group, options } = this.#context;
+    const source = this.#source();
+    const { epoch, coverage } = source;
+    if (epoch === 0) return;
+    const asOf = this.#asOf ?? { ms: clock.nowMs(), index: this.#readIndex };
+    const capture = this.#stateOf(source, asOf);
+    const isOwed = capture === CaptureState.unknown || asOf.index < this.#askedIndex;
+    if (isOwed && !consensus.isGuest) this.#dueAtMs = 0;
+    else {
+      this.#dueAtMs = clock.nowMs() + this.#intervalMs;
+      this.#asOf = null;
+    }
+    const { node } = options;
+    const report = { capture, coverage, asOfIndex: asOf.index };
+    const command = encodeCommand({ kind: CommandKind.alive, group, epoch, node, ...report });
+    this.#proposing += 1;
+    (consensus.isGuest ? consensus.submit(command) : consensus.propose(command)).then(
+      () => {
+        this.#proposing -= 1;
+        this.check();
+      },
+      () => {
+        this.#proposing -= 1;
+        countBy(counters.retries, 'alive');
+        this.#dueAtMs = clock.nowMs() + retryMs;
+        this.check();
+      },
+    );
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+  }
+
+  /** The data thread gathers events, so capture may not know the newest flows yet. */
+  async #readEvents(): Promise<void> {
+    if (this.#isReading) return;
+    const { clock, kernel, capture, appliedIndex } = this.#context;
+    const index = Math.max(appliedIndex(), this.#askedIndex);
+    this.#isReading = true;
+    await readEvents(kernel, clock);
+    this.#isReading = false;
+    this.#readIndex = index;
+    if (index >= this.#askedIndex) this.#asOf = { ms: clock.nowMs(), index };
+    capture.flush();
+    this.check();
+  }
+
+  #stateOf({ hasGap, oldestUncommittedMs }: HeartbeatSource, asOf: Moment): number {
+    if (hasGap) return CaptureState.gap;
+    const waitedMs = this.#context.clock.nowMs() - asOf.ms;
+    const isCommitted =
+      oldestUncommittedMs <= waitedMs && this.#context.capture.isCommittedUntil(asOf.ms);
+    return isCommitted ? CaptureState.complete : CaptureState.unknown;
+  }
+
+  /** A node whose storage has failed answers no Raft message. Only its heartbeats keep the leader from releasing its epoch. */
+  get #intervalMs(): number {
+    const { aliveIntervalMs, holderLostMs } = this.#context.options.activity;
+    return this.#context.consensus.isGuest ? holderLostMs / 3 : aliveIntervalMs;
+  }
+}

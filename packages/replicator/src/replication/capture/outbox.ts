@@ -1,0 +1,159 @@
+import type { FlowKeyProbe } from '@raftwall/flow-table';
+import type { Outcome } from '../../base/ports.ts';
+import { Alarm, pause } from '../../base/tasks.ts';
+import { refused } from '../../cluster/log/cluster-state.ts';
+import { type BatchCommand, CommandKind, encodeDeflated } from '../../cluster/log/command.ts';
+import type { TableContext } from '../group-context.ts';
+import { PendingFlows, PendingKind } from './pending-flows.ts';
+
+type Content = Pick<BatchCommand, 'operations' | 'generations' | 'revoked' | 'closed'>;
+
+interface Batch {
+  readonly sequence: number;
+  readonly command: Uint8Array;
+  /** Until the batch is applied, the table does not know these flows. */
+  readonly flows: PendingFlows;
+  readonly madeAtMs: number;
+  /** `again`: a change of leader has dropped it, or it arrived after a gap. */
+  state: 'queued' | 'sent' | 'again';
+}
+
+/** The batches of this node's epoch that are not applied yet. They are numbered, and each is sent until this node applies it. */
+export class Outbox {
+  /** 0 while this node has none. */
+  epoch = 0;
+  batches: Batch[] = [];
+  lastProposed = 0;
+  lastApplied = 0;
+  /** In all of `batches`. */
+  pendingFlows = 0;
+  readonly #context: TableContext;
+  readonly #onProgress: () => void;
+  readonly #alarm: Alarm;
+  readonly #spare: PendingFlows[] = [];
+  readonly #waiters: (() => void)[] = [];
+  #isSubmitting = false;
+
+  /** @param onProgress a batch is applied */
+  constructor(context: TableContext, onProgress: () => void) {
+    this.#context = context;
+    this.#onProgress = onProgress;
+    this.#alarm = new Alarm(context.clock, () => this.#sendEach('again'));
+  }
+
+  get hasRoom(): boolean {
+    return this.batches.length < this.#context.options.capture.batchesInFlightMax;
+  }
+
+  async roomForMore(): Promise<void> {
+    while (!this.hasRoom) await new Promise<void>((resolve) => this.#waiters.push(resolve));
+  }
+
+  /** Forgets all batches. */
+  reset(epoch: number): void {
+    this.epoch = epoch;
+    this.batches = [];
+    this.lastProposed = this.lastApplied = this.pendingFlows = 0;
+    for (const wake of this.#waiters.splice(0)) wake();
+  }
+
+  /** The epoch is no longer this node's, or too much is uncommitted. The role then activates again. */
+  loseSequence(): void {
+    this.reset(0);
+    this.#context.counters.captureRestarts += 1;
+    this.#context.dispatch({ kind: 'sequence-lost' });
+  }
+
+  add(content: Content, flows: PendingFlows, madeAtMs: number): void {
+    const { group, options } = this.#context;
+    const writer = { group, epoch: this.epoch, node: options.node };
+    const sequence = ++this.lastProposed;
+    const command = encodeDeflated({ kind: CommandKind.batch, ...writer, sequence, ...content });
+    this.pendingFlows += flows.live;
+    this.batches.push({ sequence, command, flows, madeAtMs, state: 'queued' });
+    this.#sendEach('queued', options.capture.batchesInFlightMax);
+  }
+
+  /** An empty set of pending flows, reused from an applied batch where there is one. */
+  takeSpare(): PendingFlows {
+    return this.#spare.pop() ?? new PendingFlows();
+  }
+
+  /** What the newest batch that names the flow does with it. */
+  kindOf(probe: FlowKeyProbe): number {
+    let kind: number = PendingKind.cancelled;
+    for (let at = this.batches.length - 1; at >= 0 && kind === PendingKind.cancelled; at -= 1)
+      kind = this.batches[at]!.flows.kindOf(probe);
+    return kind;
+  }
+
+  /** This node has applied everything before `nextSequence`. */
+  acknowledge(nextSequence: number): void {
+    if (this.epoch === 0) return;
+    while (this.batches.length > 0 && this.batches[0]!.sequence < nextSequence) {
+      const { flows } = this.batches.shift()!;
+      this.pendingFlows -= flows.live;
+      flows.clear();
+      if (this.#spare.length < 8) this.#spare.push(flows);
+    }
+    this.lastApplied = nextSequence - 1;
+    this.#sendEach('queued', this.#context.options.capture.batchesInFlightMax);
+    this.#onProgress();
+    for (const wake of this.#waiters.splice(0)) wake();
+  }
+
+  /** Nothing will follow, so no batch waits for its turn. */
+  sendAll(): void {
+    this.#sendEach('again');
+    this.#sendEach('queued');
+  }
+
+  #sendEach(state: Batch['state'], count = this.batches.length): void {
+    for (const batch of this.batches.slice(0, count)) if (batch.state === state) this.#send(batch);
+  }
+
+  #send(batch: Batch): void {
+    const { consensus } = this.#context;
+    if (consensus.isGuest) void this.#submitInTurn();
+    // Without a leader it would only be rejected again.
+    else if (batch.state === 'again' && consensus.status().leader === null) this.#sendLater(batch);
+    else {
+      batch.state = 'sent';
+      // A rejected proposal may be in the log all the same. Its repetition is then a duplicate.
+      const proposed = consensus.propose(batch.command).catch(() => refused('gap'));
+      void proposed.then((outcome) => this.#onOutcome(batch, outcome));
+    }
+  }
+
+  #onOutcome(batch: Batch, outcome: Outcome): void {
+    if (outcome.kind === 'accepted' || !this.batches.includes(batch)) return;
+    if (outcome.kind === 'refused' && outcome.reason === 'gap') this.#sendLater(batch);
+    // The epoch is over. Or it is a duplicate that this node never applied, so another run has used its number.
+    else this.loseSequence();
+  }
+
+  #sendLater(batch: Batch): void {
+    const { clock, options } = this.#context;
+    batch.state = 'again';
+    this.#alarm.set(clock.nowMs() + options.activity.retryMs);
+  }
+
+  /**
+   * This node's storage has failed, so it applies nothing, and a batch has arrived when the leader has it. They go one by one, because
+   * nobody would report that one has overtaken another and was refused.
+   */
+  async #submitInTurn(): Promise<void> {
+    if (this.#isSubmitting) return;
+    this.#isSubmitting = true;
+    const { consensus, clock, options } = this.#context;
+    for (let batch = this.batches[0]; batch !== undefined; batch = this.batches[0]) {
+      try {
+        await consensus.submit(batch.command);
+        if (this.batches[0] === batch) this.acknowledge(batch.sequence + 1);
+      } catch {
+        await pause(clock, options.activity.retryMs);
+      }
+    }
+    this.#isSubmitting = false;
+  }
+}

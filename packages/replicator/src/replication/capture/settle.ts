@@ -1,0 +1,38 @@
+import { pause, readEvents, until } from '../../base/tasks.ts';
+import type { CaptureParts } from './capture.ts';
+
+/** Resolves with whether everything that happened in this kernel before the call is in the log, within about `timeoutMs`. */
+export async function settle(
+  { capture, kernel, clock }: CaptureParts,
+  timeoutMs: number,
+  readSilentChanges: () => Promise<void>,
+): Promise<boolean> {
+  // The kernel's word may be lost with events when its buffer is full, or not be had at all: what is known here is settled then.
+  const caughtUp = kernel
+    .caughtUp()
+    .then(readSilentChanges)
+    .catch(() => undefined);
+  await Promise.race([caughtUp, pause(clock, timeoutMs)]);
+  const sinceMs = clock.nowMs();
+  const isSettled = (): boolean => {
+    // Again and again: a batch that a disk holds up is not to hold up the next one, behind which another node may activate.
+    capture.flushAll();
+    return capture.oldestUncommittedMs < clock.nowMs() - sinceMs;
+  };
+  return until(clock, isSettled, { timeoutMs, lookMs: 5 });
+}
+
+/** Like `settle`, but flows in mode `delayed` keep their delay. */
+export async function commitCaptured(
+  { capture, kernel, clock }: CaptureParts,
+  timeoutMs: number,
+): Promise<boolean> {
+  await readEvents(kernel, clock);
+  const sinceMs = clock.nowMs();
+  const isCommitted = (): boolean => {
+    if (capture.isCommittedUntil(sinceMs)) return true;
+    capture.flush();
+    return false;
+  };
+  return await until(clock, isCommitted, { timeoutMs, lookMs: 2 });
+}

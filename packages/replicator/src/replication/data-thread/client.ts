@@ -1,0 +1,138 @@
+import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import type { KernelTable, KernelView, LookupBy, OnFound } from '../../base/ports.ts';
+import type { DataPorts } from './context.ts';
+import { DataLoop } from './data-loop.ts';
+import {
+  type DataChannel,
+  type DataRequest,
+  type DataResult,
+  eventsPerReceipt,
+  type FromDataThread,
+  type ToDataThread,
+} from './messages/channel.ts';
+import { RecordReader, RecordWriter } from './messages/record-list.ts';
+
+export type DataNews = Exclude<FromDataThread, { kind: 'done' }>;
+
+/** The data thread serves the other firewalls between two requests. */
+const lookupsPerRequest = 250;
+
+/** Runs the data thread's loop in the node's own thread. */
+export function localChannel(ports: Omit<DataPorts, 'post'>): DataChannel {
+  let listener = (_: FromDataThread): void => {};
+  const loop = new DataLoop({ ...ports, post: (message) => listener(message) });
+  return {
+    post: (message) => loop.onMessage(message),
+    listen: (it) => {
+      listener = it;
+    },
+  };
+}
+
+/** The node's side of its data thread. Requests and commits reach it in order. */
+export class DataThreadClient {
+  readonly #channel: DataChannel;
+  readonly #waiting = new Map<number, (result: DataResult | Error) => void>();
+  readonly #keys = new RecordWriter();
+  readonly #reader = new RecordReader();
+  /** Those from before the start; null after it. */
+  #early: ToDataThread[] | null = [];
+  #lastId = 0;
+  #events = 0;
+
+  constructor(channel: DataChannel) {
+    this.#channel = channel;
+  }
+
+  async start(start: DataRequest, onNews: (news: DataNews) => void): Promise<void> {
+    const early = this.#early ?? [];
+    this.#early = null;
+    this.#channel.listen((message) => {
+      if (message.kind === 'done') this.#waiting.get(message.id)?.(message.result);
+      else onNews(message);
+      if (message.kind === 'events' && ++this.#events % eventsPerReceipt === 0)
+        this.post({ kind: 'receipt' });
+    });
+    const started = this.#request(start);
+    for (const message of early) this.post(message);
+    await started;
+  }
+
+  post(message: ToDataThread): void {
+    if (this.#early === null) this.#channel.post(message);
+    else if (message.kind !== 'commit' && message.kind !== 'restored') this.#early.push(message);
+  }
+
+  /** Has the planner decide about a page of flows, and empties it. @returns a `WriteResult` or a negative errno for each */
+  write(page: RecordWriter, outageSeconds: number | null = null): Promise<Int32Array> {
+    const records = page.take();
+    return this.#request({ kind: 'write', records, outageSeconds }) as Promise<Int32Array>;
+  }
+
+  /** Resolves when the commits so far have reached the pending records, and those the kernel. */
+  async written(): Promise<void> {
+    await this.write(this.#keys);
+  }
+
+  /** @param event `DataEvent.expected` or `unexpected`. @returns their errnos */
+  expect(event: number, expectations: readonly ExpectationFields[]): Promise<Int32Array> {
+    for (const it of expectations) this.#keys.addExpectation(it, event);
+    return this.#request({ kind: 'expect', records: this.#keys.take() }) as Promise<Int32Array>;
+  }
+
+  /** Resolves when capture has the events of those flows that are still open. */
+  openDelayed(keys: readonly FlowFields[]): Promise<unknown> {
+    for (const key of keys) this.#keys.add(key);
+    return this.#request({ kind: 'open', records: this.#keys.take() });
+  }
+
+  /** While it is on, `ahead` events name the entries that are ahead of the log. */
+  watch(isOn: boolean): void {
+    this.post({ kind: 'watch', isOn });
+  }
+
+  /** The kernel as the node's parts use it: the table is read directly, and all else goes through the data thread. */
+  kernelOver(table: KernelTable): KernelView {
+    return {
+      hurry: () => this.post({ kind: 'hurry' }),
+      caughtUp: async () => void (await this.#request({ kind: 'catch-up' })),
+      lookup: (flows, by, found) => this.#lookUp(flows, by, found),
+      order: (reason, flows) => {
+        for (const flow of flows) this.#keys.add(flow, reason);
+        return this.write(this.#keys);
+      },
+      dump: (onPage, rest) => table.dump(onPage, rest),
+      dumpExpectations: (found) => table.dumpExpectations(found),
+      count: () => table.count(),
+      countMax: () => table.countMax(),
+      forwardedPackets: () => table.forwardedPackets(),
+      undeliveredPackets: () => table.undeliveredPackets(),
+      timeouts: () => table.timeouts(),
+      hooks: () => table.hooks(),
+    };
+  }
+
+  async #lookUp(flows: readonly FlowFields[], by: LookupBy, found: OnFound): Promise<void> {
+    for (let start = 0; start < flows.length; start += lookupsPerRequest) {
+      for (const flow of flows.slice(start, start + lookupsPerRequest)) this.#keys.add(flow);
+      // The entries are read before the events that follow them.
+      await this.#request({ kind: 'lookup', by, records: this.#keys.take() }, (entries) => {
+        const reader = this.#reader.reset(entries as Uint8Array);
+        while (reader.next()) found(start + reader.tag, reader.flow, reader.value === 1);
+      });
+    }
+  }
+
+  #request(request: DataRequest, read?: (result: DataResult) => void): Promise<DataResult> {
+    const id = ++this.#lastId;
+    return new Promise((resolve, reject) => {
+      this.#waiting.set(id, (result) => {
+        this.#waiting.delete(id);
+        if (result instanceof Error) return reject(result);
+        read?.(result);
+        resolve(result);
+      });
+      this.post({ ...request, id });
+    });
+  }
+}

@@ -1,0 +1,213 @@
+import {
+  type FlowFields,
+  FlowKeyProbe,
+  OperationKind,
+  OperationReader,
+} from '@raftwall/flow-table';
+import { Protocol, TcpState } from '@raftwall/netlink/constants';
+import { BatchNotes } from '../../cluster/log/batch-notes.ts';
+import { sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import { isStray } from '../flows/stray-entry.ts';
+import { isOpenTcp, isReplied } from '../flows/tcp-tracking.ts';
+import type { DataContext } from './context.ts';
+import { type Commit, DataEvent } from './messages/channel.ts';
+import { WriteResult } from './messages/peer-message.ts';
+import { hasStatusOf, isRevised, phaseOf } from './records/merge.ts';
+import type { Pending } from './records/pending-records.ts';
+
+/** Each has the last entry with an operation, and the whole hash and the generation of the last create. */
+const [changedAt, createdHash, created, bucketNumbers] = [0, 1, 2, 3];
+/** A covered record waits so long for the end of its handshake, or for the node's write of its row. */
+const lingerMs = 2_000;
+
+/** Merges the log's operations into the pending records, and remembers enough of them to recognize an outdated record. */
+export class Commits {
+  readonly #context: DataContext;
+  readonly #reader = new OperationReader();
+  readonly #key = new FlowKeyProbe();
+  /** By the hash of the key. One array makes it one cache miss. */
+  readonly #buckets: Float64Array;
+  readonly #mask: number;
+  /** The operations up to this entry are not known. */
+  #firstIndex = 0;
+  #newestGeneration = 0;
+
+  constructor(context: DataContext) {
+    const buckets = context.setup.cacheSizes.commits;
+    this.#context = context;
+    this.#buckets = new Float64Array(bucketNumbers * buckets);
+    this.#mask = buckets - 1;
+  }
+
+  /** Whether a node at this log index had merged every committed change of the key. */
+  isCurrent(key: FlowKeyProbe, index: number): boolean {
+    return index >= this.#firstIndex && index >= this.#buckets[this.#bucketOf(key) + changedAt]!;
+  }
+
+  /** Whether the connection began after all that the log has. */
+  isNewest(generation: number): boolean {
+    return generation > this.#newestGeneration;
+  }
+
+  /** Whether the log is known to have had this connection, or a later one of its key. */
+  hasPassed(key: FlowKeyProbe, generation: number): boolean {
+    const at = this.#bucketOf(key);
+    return (
+      this.#buckets[at + createdHash] === key.hash && generation <= this.#buckets[at + created]!
+    );
+  }
+
+  /** The node starts, or has got a snapshot. The active node decides about the connections that may be nowhere else. A resync finds the rest. */
+  restart(index: number): void {
+    const { records } = this.#context;
+    this.#firstIndex = this.#context.index = index;
+    records.forEach((record) => {
+      const isOpen = record.entry === 'present' && record.phase <= TcpState.established;
+      const isOwn =
+        record.source === 'claim' || (record.isLocal && record.result !== WriteResult.taken);
+      if (isOpen && isOwn && !record.isLogged) record.reportedIn = record.dueMs = 0;
+      else records.remove(record);
+    });
+  }
+
+  apply({ index, operations, generations, revoked, closed }: Commit): void {
+    const context = this.#context;
+    context.index = index;
+    if (operations === undefined) return;
+    const keys = new DataView(operations.buffer, operations.byteOffset, operations.length);
+    const [notes, resynced] = [new BatchNotes(generations, revoked), new Set<Pending>()];
+    for (const reader = this.#reader.reset(operations); reader.next(); ) {
+      const { kind } = reader;
+      if (kind > OperationKind.delete || kind === OperationKind.touch) continue;
+      const key = this.#key.read(keys, reader.keyOffset);
+      const known = context.records.find(key);
+      const generation = kind === OperationKind.create ? notes.nextGeneration() : 0;
+      this.#buckets[this.#bucketOf(key) + changedAt] = index;
+      if (generation > 0) this.#noteCreate(key, generation, reader.fields);
+      if (known === undefined) continue;
+      if (kind === OperationKind.create && generation === 0) resynced.add(known);
+      if (kind === OperationKind.create) this.#onCreate(known, reader.fields, generation);
+      else if (!known.isLogged) continue;
+      else if (kind === OperationKind.delete)
+        this.#onDelete(known, notes.takeRevoked(reader.fields));
+      else this.#merge(known, reader.fields);
+    }
+    if (closed !== undefined) this.#applyClosed(closed, notes, resynced);
+    context.generations.observe(this.#newestGeneration);
+  }
+
+  #bucketOf({ hash }: FlowKeyProbe): number {
+    return bucketNumbers * (hash & this.#mask);
+  }
+
+  /** No row follows for these connections. So an entry that no record closes is treated like that of a deleted row. */
+  #applyClosed(creates: Uint8Array, notes: BatchNotes, resynced: ReadonlySet<Pending>): void {
+    const { records, feed, index, nowMs } = this.#context;
+    for (const reader = this.#reader.reset(creates); reader.next(); ) {
+      const [key, generation] = [this.#key.set(reader.fields), notes.nextGeneration()];
+      const known = records.find(key);
+      this.#buckets[this.#bucketOf(key) + changedAt] = index;
+      // The batch may have created the tuple's next connection: with a later generation, or from a resync without one.
+      if (this.hasPassed(key, generation + 1)) continue;
+      this.#noteCreate(key, generation, reader.fields);
+      if (known?.generation === generation && resynced.has(known)) records.remove(known);
+      else if (known !== undefined && known.generation <= generation)
+        this.#onCreate(known, reader.fields, generation);
+      if (known === undefined || known.isRemoved || known.entry === 'missing')
+        feed.add(DataEvent.ended, reader.fields, generation);
+      if (known?.isCovered && known.generation === generation) known.dueMs = nowMs;
+    }
+  }
+
+  #noteCreate(key: FlowKeyProbe, generation: number, flow: FlowFields): void {
+    this.#newestGeneration = Math.max(this.#newestGeneration, generation);
+    // It may be a stray entry of an older flow that is still pending elsewhere.
+    if (flow.protocol !== Protocol.tcp && !isReplied(flow)) return;
+    this.#buckets[this.#bucketOf(key) + createdHash] = key.hash;
+    this.#buckets[this.#bucketOf(key) + created] = generation;
+  }
+
+  /** An expiry is no close. If packets have used the flow here since, the active node gets it again. */
+  #onDelete(record: Pending, isRevoked: boolean): void {
+    const isUsed =
+      !isRevoked &&
+      record.isLocal &&
+      !record.isCovered &&
+      (record.entry === 'present' || record.entry === 'partial');
+    if (isUsed && record.phase === TcpState.none && !this.#context.isActive(record.group))
+      record.reportedIn = record.dueMs = 0;
+    else this.#context.records.remove(record);
+  }
+
+  /** @param generation 0 if a resync has found the flow, or a release before 0.3.0 has logged it */
+  #onCreate(known: Pending, flow: FlowFields, generation: number): void {
+    const { records, generations } = this.#context;
+    // A replayed create is older than any event of this run.
+    const isReplayed =
+      known.generation === 0 &&
+      known.isLocal &&
+      generations.isBeforeStart(generation) &&
+      sameReply(records.read(known), flow);
+    const isSame =
+      generation === 0 ? known.isLogged : isReplayed || generation === known.generation;
+    if (isSame) {
+      known.isLogged = true;
+      this.#merge(known, flow);
+    } else if (
+      known.isLogged ||
+      (generation > known.generation && !isStray(flow, records.read(known)))
+    ) {
+      records.remove(known);
+    } else if (generation === 0 && known.phase > TcpState.established && !isClosingTcp(flow)) {
+      if (!sameReply(records.read(known), flow)) records.remove(known);
+    }
+  }
+
+  #checkCovered(known: Pending, committed: FlowFields): void {
+    if (known.isCovered) return;
+    const flow = this.#context.records.read(known);
+    if (!isRevised(committed, flow)) known.loggedRevision = known.revision;
+    known.isCovered =
+      known.loggedRevision === known.revision &&
+      known.loggedPhase >= known.phase &&
+      hasStatusOf(committed, flow);
+  }
+
+  #merge(known: Pending, flow: FlowFields): void {
+    const { records, nowMs } = this.#context;
+    const { mode, epoch, forwards } = this.#context.role(known.group);
+    // Only the tuple's next connection reopens what the log, or the active node of an earlier epoch, has closed.
+    const isEarlier = known.source === 'active' && known.reportedIn > 0 && known.reportedIn < epoch;
+    const phase = isEarlier && !known.isLocal ? known.phase : known.loggedPhase;
+    if (phase > TcpState.established && isOpenTcp(flow)) {
+      records.remove(known);
+      return;
+    }
+    known.loggedPhase = Math.max(known.loggedPhase, phaseOf(flow));
+    this.#checkCovered(known, flow);
+    if (mode !== 'active') {
+      // A commit has another mark than the record. If the active node had the record by then, the commit's mark is the later one.
+      const isNewer = known.loggedRevision === known.revision || known.reportedIn === epoch;
+      const merged = records.merge(known, {
+        flow,
+        generation: known.generation,
+        revision: isNewer ? known.revision + 1 : 0,
+      });
+      if (merged === 'rival') {
+        records.remove(known);
+        return;
+      }
+      if (isNewer) known.loggedRevision = known.revision;
+      // A FIN from each end makes more than either version had.
+      if (merged === 'advanced' && known.phase > known.loggedPhase) known.noteChange(nowMs, 0);
+      else this.#checkCovered(known, flow);
+      // An entry that packets have used needs its extended timeout again.
+      const isUsed = known.isLocal && !(forwards && known.phase === TcpState.lastAck);
+      const isDue = merged === 'advanced' || (isUsed && known.isCovered);
+      if (isDue && known.entry === 'present') records.unwritten.add(known);
+    }
+    const waits = mode !== 'active' || known.phase === TcpState.synReceived;
+    if (known.isCovered) known.dueMs = nowMs + (waits ? lingerMs : 0);
+  }
+}

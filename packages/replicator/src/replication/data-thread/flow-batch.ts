@@ -1,0 +1,96 @@
+import { FlowAttribute, type FlowFields, FlowRecord } from '@raftwall/flow-table';
+import type { Kernel, KernelBatch } from '../../base/ports.ts';
+import { isInactive, isPermanent } from '../flows/expectation-difference.ts';
+import { markOf, nameByReply } from '../flows/flow-place.ts';
+import { markReset } from '../flows/tcp-tracking.ts';
+import { DataEvent } from './messages/channel.ts';
+import { RecordReader } from './messages/record-list.ts';
+import type { Command } from './planner/plan.ts';
+import { Reason } from './planner/plan-facts.ts';
+import { hasStatusOf, trafficStatus } from './records/merge.ts';
+import type { Write } from './write.ts';
+
+/** Turns the planner's commands into netlink messages. Nothing else can write this kernel. */
+export class FlowBatch {
+  readonly #kernel: Pick<Kernel, 'execute'>;
+  readonly #batch: KernelBatch;
+  readonly #named = new FlowRecord();
+
+  constructor(kernel: Pick<Kernel, 'newBatch' | 'execute'>) {
+    this.#kernel = kernel;
+    this.#batch = kernel.newBatch();
+  }
+
+  get count(): number {
+    return this.#batch.count;
+  }
+
+  reset(): void {
+    this.#batch.reset();
+  }
+
+  /**
+   * Adds up to three messages.
+   *
+   * @param isUsed whether packets may replace the entry meanwhile. It is then named by its reply tuple, which they are less likely to reuse.
+   */
+  add(
+    { action, seconds: timeoutSeconds, setsLiberal }: Command,
+    write: Write,
+    isUsed: boolean,
+  ): void {
+    const batch = this.#batch;
+    const { flow, same, other } = write;
+    markReset(flow);
+    flow.attributes &= ~write.refused;
+    if (setsLiberal) batch.excuseWindows(same ?? flow);
+    if (action === 'delete') batch.delete(flow);
+    else if (action === 'mark') batch.mark(flow);
+    else if (action === 'renew') batch.touch(this.#name(same!, isUsed), timeoutSeconds);
+    else if (action === 'create') {
+      // They go in one send, so that packets hardly ever find the tuples free.
+      if (other !== null) batch.delete(this.#name(other, isUsed));
+      if (same !== null) batch.delete(same);
+      batch.create(flow, { timeoutSeconds, withStatus: true });
+    } else if (action === 'update') {
+      // The kernel refuses a status that lacks one of the entry's bits.
+      const withStatus = same === null || !hasStatusOf(same, flow);
+      flow.status |= (same?.status ?? 0) & trafficStatus;
+      // A whole flow without a mark has the mark 0. But the record of a logged flow may have only the attributes of one event.
+      flow.mark = markOf(flow);
+      if (write.reason !== Reason.pending || !write.record!.isLogged)
+        flow.attributes |= FlowAttribute.mark;
+      batch.update(this.#name(flow, isUsed), { timeoutSeconds, withStatus });
+    }
+  }
+
+  execute(): Promise<Int32Array> {
+    return this.#kernel.execute(this.#batch);
+  }
+
+  /** An inactive expectation leaves an existing one alone, because a packet may have activated that. @returns an errno for each */
+  async writeExpectations(records: Uint8Array): Promise<Int32Array> {
+    const [batch, positions]: [KernelBatch, number[]] = [this.#batch, []];
+    batch.reset();
+    for (const reader = new RecordReader().reset(records); reader.next(); ) {
+      const { expectation, tag } = reader;
+      const isActive = tag === DataEvent.expected && !isInactive(expectation);
+      // The kernel may have its inactive form, and no request changes flags.
+      if (isActive && isPermanent(expectation)) batch.unexpect(expectation);
+      positions.push(batch.count);
+      if (tag === DataEvent.expected) batch.expect(expectation);
+      else batch.unexpect(expectation);
+      // A create gives it the whole timeout of its class.
+      if (isActive) batch.limitExpectation(expectation);
+    }
+    const errnos = await this.execute();
+    return Int32Array.from(positions, (at) => errnos[at]!);
+  }
+
+  #name(flow: FlowFields, byReply: boolean): FlowFields {
+    if (!byReply) return flow;
+    this.#named.copyFrom(flow);
+    nameByReply(this.#named);
+    return this.#named;
+  }
+}

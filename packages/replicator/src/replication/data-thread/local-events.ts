@@ -1,0 +1,323 @@
+import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
+import { KernelEventKind } from '../../base/ports.ts';
+import { sameReply } from '../flows/flow-place.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import { mergeFlow, promptAttributes, specialAttributes } from '../flows/merge-flow.ts';
+import {
+  checksWindows,
+  isClosedTcp,
+  isHalfOpenTcp,
+  isOpenTcp,
+  isReplied,
+} from '../flows/tcp-tracking.ts';
+import { isSuspectDestroy } from '../kernel/entry-timeouts.ts';
+import type { DataContext } from './context.ts';
+import type { FreezeWatch } from './freeze-watch.ts';
+import { DataEvent, withheld } from './messages/channel.ts';
+import { repeatMs } from './messages/peer-message.ts';
+import { Note } from './new-entries.ts';
+import { isRevised, phaseOf } from './records/merge.ts';
+import type { Pending } from './records/pending-records.ts';
+import type { Reports } from './reports.ts';
+
+/** No open flow of another firewall is written with so short a timeout. */
+const freshMs = 500;
+
+/** In place of an event's value: a young connection's record has taken the event, so the node does not get it. */
+const absorbed = -2;
+
+/** Sees each event of a replicated tuple first. */
+export type EventObserver = (key: FlowKeyProbe, kind: number, entry: FlowFields) => void;
+
+/** Turns this kernel's events into pending records, gives each new connection its generation, and passes the events on to the node. */
+export class LocalEvents {
+  readonly #context: DataContext;
+  readonly #reports: Reports;
+  readonly #freeze: FreezeWatch;
+  readonly #observe: EventObserver;
+  readonly #key = new FlowKeyProbe();
+  #partial: Pending[] = [];
+
+  constructor(context: DataContext, reports: Reports, freeze: FreezeWatch, observe: EventObserver) {
+    this.#context = context;
+    this.#reports = reports;
+    this.#freeze = freeze;
+    this.#observe = observe;
+  }
+
+  get hasPartial(): boolean {
+    return this.#partial.length > 0;
+  }
+
+  onEvent(kind: number, entry: FlowFields, portId: number): void {
+    const context = this.#context;
+    // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
+    const group = entry.status & ConntrackStatus.natClash ? -1 : context.groupOf(entry);
+    let value = 0;
+    if (group >= 0) {
+      const key = this.#key.set(entry);
+      const known = context.records.find(key);
+      this.#observe(key, kind, entry);
+      if (kind === KernelEventKind.destroy) value = this.#onDestroy(known, entry, portId);
+      else if (context.isActive(group) || (portId === 0 && context.options.applier.writesKernel)) {
+        if (kind === KernelEventKind.new) this.#onNew(known);
+        value = this.#onChange(
+          known,
+          entry,
+          group,
+          kind === KernelEventKind.update && portId === 0,
+        );
+      }
+      if (value === absorbed) return;
+      if (known !== undefined) context.feed.young.release(known);
+      if (entry.attributes & promptAttributes) context.feed.expedite();
+      if (value > 0 || !this.#isExpected(kind, entry, group)) context.feed.shorten();
+    }
+    if (portId !== 0) context.feed.shorten();
+    context.feed.addKernelEvent(kind, entry, value, portId);
+  }
+
+  /** A DESTROY before its time may be the first sign of a lost address. Any other event on a standby shows that packets pass it. */
+  #isExpected(kind: number, entry: FlowFields, group: number): boolean {
+    if (kind === KernelEventKind.destroy) return !isSuspectDestroy(entry, 0);
+    return this.#context.isActive(group);
+  }
+
+  /** A whole entry of a new connection that no event has shown. */
+  open(entry: FlowFields, group: number, event: number = DataEvent.found, ageMs = 0): Pending {
+    const known = this.#context.records.find(this.#key.set(entry));
+    const record = this.#open(known, entry, group, ageMs);
+    this.#context.feed.add(event, entry, record.generation);
+    this.#publish(record, true);
+    return record;
+  }
+
+  /** Their delay is over. From now on they are pending like other new flows, also if this node is no longer active. */
+  async openDelayed(keys: readonly FlowFields[]): Promise<void> {
+    const context = this.#context;
+    context.feed.counts.lookups += keys.length;
+    await context.lookUp(keys, (entry, group) => {
+      if (!context.admission.isAdmitted(entry) || isClosedTcp(entry)) return;
+      if (context.records.find(this.#key.set(entry))?.entry === 'present') return;
+      // Capture counts the flows that a full table refuses.
+      if (context.role(group).isTableFull) context.feed.add(DataEvent.found, entry);
+      else this.open(entry, group, DataEvent.found, context.timeouts.idleMs(entry));
+    });
+  }
+
+  /** A whole entry that a dump has found to be ahead of its row. A pending record is newer. */
+  share(entry: FlowFields): void {
+    const group = this.#context.groupOf(entry);
+    if (group >= 0 && this.#context.records.find(this.#key.set(entry)) === undefined)
+      this.#publish(this.#add(entry, group, 0, 0), true);
+  }
+
+  /** A helper that makes an expectation may shift its flow's sequence numbers without an event. On the active node, capture reads them. */
+  readOffsets(master: FlowFields): Promise<void> {
+    const context = this.#context;
+    return context.lookUp([master], (entry, group) => {
+      if (context.role(group).forwards && isOpenTcp(entry))
+        this.#onUpdate(context.records.find(this.#key.set(entry)), entry, group);
+    });
+  }
+
+  /** Looks up the flows whose events lack attributes. */
+  async complete(): Promise<void> {
+    const { records, feed } = this.#context;
+    const partial = this.#partial.splice(0, 1_000).filter((it) => !it.isRemoved);
+    const flows = partial.map((it) => records.read(it, new FlowRecord()));
+    const isWaiting = (it: Pending): boolean => !it.isRemoved && it.entry === 'partial';
+    const onFound = (entry: FlowFields, _: number, position: number): void => {
+      const [record, flow] = [partial[position]!, flows[position]!];
+      if (!isWaiting(record) || !sameReply(entry, flow)) return;
+      // The entry's state may be of events that are still unread.
+      flow.copyFrom(entry);
+      mergeFlow(flow, records.read(record));
+      records.store(record, flow);
+      record.entry = 'present';
+      feed.add(DataEvent.found, flow, record.generation);
+      this.#publish(record, !isClosedTcp(flow));
+    };
+    feed.counts.lookups += flows.length;
+    await this.#context.lookUp(flows, onFound).catch(() => feed.noteLoss(0));
+    for (const record of partial.filter(isWaiting)) this.#onGone(record);
+    feed.expedite();
+  }
+
+  #onNew(known: Pending | undefined): void {
+    const { newEntries, nowMs } = this.#context;
+    const { hash } = this.#key;
+    // With several CPUs, an entry's DESTROY can overtake its NEW.
+    const mayBeGone = newEntries.get(hash) >= Note.partial && newEntries.isRecent(hash, nowMs);
+    newEntries.set(hash, mayBeGone ? Note.partial : Note.plain, nowMs);
+    if (known !== undefined && known.entry !== 'missing') known.entry = 'deleted';
+  }
+
+  /**
+   * @param isLaterPacket the event is neither the entry's first nor a program's
+   * @returns the event's value for the node
+   */
+  #onChange(
+    known: Pending | undefined,
+    entry: FlowFields,
+    group: number,
+    isLaterPacket: boolean,
+  ): number {
+    const context = this.#context;
+    const { newEntries } = context;
+    const { hash } = this.#key;
+    if (!newEntries.has(hash)) {
+      if (!this.#isRestarted(known, entry)) return this.#onUpdate(known, entry, group);
+      newEntries.set(hash, Note.partial, context.nowMs);
+    }
+    if (!this.#isDue(entry, group, isLaterPacket)) {
+      if (entry.attributes & specialAttributes) newEntries.set(hash, Note.partial, context.nowMs);
+      return 0;
+    }
+    // The events of a connection that was picked up in the middle lack its state.
+    const hasState = entry.protocol !== Protocol.tcp || entry.attributes & FlowAttribute.tcp;
+    const isWhole = hasState && newEntries.get(hash) === Note.plain;
+    // Traffic leaves a frozen firewall, so another one may have the tuple's next connection by now. That must get the higher generation.
+    const ageMs = this.#freeze.eventAgeMs(context.nowMs);
+    const record = this.#open(known, entry, group, ageMs);
+    if (ageMs > 0 || !isWhole) return this.#lookUp(record);
+    this.#publish(record, true);
+    if (!isLaterPacket || !this.#mayWait(entry, group)) return record.generation;
+    context.feed.young.add(record, context.nowMs);
+    return absorbed;
+  }
+
+  /** Whether nothing depends on an early commit of this new connection. */
+  #mayWait(entry: FlowFields, group: number): boolean {
+    const { settings, admission } = this.#context;
+    if (!settings.commitsRarely || !this.#context.logs(group)) return false;
+    return (entry.attributes & promptAttributes) === 0 && !admission.isSync(entry);
+  }
+
+  /** A handshake can take over an entry without a NEW. Its state then goes back, and a copy is no longer liberal. */
+  #isRestarted(known: Pending | undefined, entry: FlowFields): boolean {
+    if (isHalfOpenTcp(entry))
+      return known?.phase !== TcpState.synReceived || (!known.isLocal && checksWindows(entry));
+    if (known === undefined || known.phase <= TcpState.established) return false;
+    return isOpenTcp(entry) && !this.#context.records.unwritten.has(known);
+  }
+
+  /** On the active node, capture decides about the others. */
+  #isDue(entry: FlowFields, group: number, isLaterPacket: boolean): boolean {
+    const { admission } = this.#context;
+    const { mode, isTableFull } = this.#context.role(group);
+    const isOneWay = isLaterPacket && !isReplied(entry) && admission.isAdmittedOneWay(entry);
+    if (isTableFull || !(isOneWay || admission.isAdmitted(entry))) return false;
+    if (mode !== 'active' || admission.rules.of(entry).mode !== 'delayed') return true;
+    // It has restarted an entry, so the other firewalls would take it for the earlier connection.
+    if (isHalfOpenTcp(entry) && entry.status & ConntrackStatus.assured) return true;
+    // Its delay may be over already.
+    return this.#freeze.eventAgeMs(this.#context.nowMs) > 0;
+  }
+
+  #onUpdate(known: Pending | undefined, entry: FlowFields, group: number): number {
+    const context = this.#context;
+    const { records, generations, nowMs } = context;
+    if (isClosedTcp(entry))
+      context.closedTuples.note(this.#key.hash, nowMs - this.#freeze.eventAgeMs(nowMs));
+    if (known === undefined) {
+      // The epoch may end before a close is committed, and no later packet repeats it.
+      const isClosing = isClosingTcp(entry);
+      const isLeftToLog = !isClosing && context.logs(group) && !context.settings.commitsRarely;
+      if (isLeftToLog || context.admission.rules.of(entry).mode === 'none') return 0;
+      const record = this.#add(entry, group, 0, isClosing ? 0 : generations.next());
+      if (isClosing) this.#publish(record, false);
+      else this.#lookUp(record);
+      return 0;
+    }
+    // The kernel still has the tuple's earlier connection.
+    if (known.entry === 'missing' && !known.isLogged && isClosingTcp(entry)) return 0;
+    const hasRevised = entry.attributes & (FlowAttribute.mark | promptAttributes);
+    const revision =
+      hasRevised && isRevised(records.read(known), entry) ? generations.next(known.revision) : 0;
+    const merged = records.merge(known, { flow: entry, generation: known.generation, revision });
+    known.isLocal = true;
+    if (known.entry === 'partial') return known.isLogged ? 0 : withheld;
+    // The other end's FIN has passed another firewall.
+    if (merged === 'advanced' && isClosingTcp(entry) && known.phase > phaseOf(entry))
+      records.unwritten.add(known);
+    // The standbys need the end of the handshake, or the next MASTER would let the idle connection expire. In mode `sync` it never does.
+    if (merged === 'advanced')
+      this.#publish(known, isOpenTcp(entry) && !context.admission.isSync(entry));
+    if (!known.isYoung || merged === 'rival' || entry.attributes & promptAttributes) return 0;
+    context.feed.counts.mergedEvents += 1;
+    return absorbed;
+  }
+
+  #onDestroy(known: Pending | undefined, entry: FlowFields, portId: number): number {
+    const { newEntries, records, options, nowMs } = this.#context;
+    const { hash } = this.#key;
+    // The DESTROY of a closed or answered flow may come after the first events of the next one.
+    const isClosed = isClosedTcp(entry);
+    const mayHaveNext = newEntries.has(hash)
+      ? isClosed || isReplied(entry)
+      : isClosed && options.capture.admit === 'all';
+    if (mayHaveNext) newEntries.set(hash, Note.partial, nowMs);
+    else if (!isClosed) newEntries.set(hash, Note.destroyed, nowMs);
+    if (known === undefined || known.entry === 'missing' || known.entry === 'deleted') return 0;
+    // The writer's create removes an expired entry, too.
+    const isOpen = known.isLocal
+      ? known.phase === TcpState.synReceived
+      : known.phase <= TcpState.established;
+    const isFresh = !known.isLocal && nowMs - known.changedAtMs < freshMs;
+    const hasExpired = !isSuspectDestroy(entry, portId) && portId === 0;
+    const isLate = isOpen && (isClosed || (isFresh && hasExpired));
+    if (isLate || !sameReply(records.read(known), entry)) return withheld;
+    const { mode } = this.#context.role(known.group);
+    const hasEnded = mode === 'standby' ? isClosed : !isSuspectDestroy(entry, portId);
+    if (known.entry === 'partial') this.#onGone(known);
+    else known.entry = hasEnded ? 'deleted' : 'missing';
+    return 0;
+  }
+
+  /** The entry has gone before its look-up. Its close needs no more attributes. */
+  #onGone(record: Pending): void {
+    const isOpen = record.phase <= TcpState.established;
+    // The active node keeps it, to refuse a standby's copy of the tuple's earlier connection.
+    if (isOpen && record.openedIn === 0) this.#reports.drop(record);
+    else record.entry = 'deleted';
+    if (!isOpen) this.#publish(record, false);
+  }
+
+  #open(known: Pending | undefined, entry: FlowFields, group: number, ageMs = 0): Pending {
+    const context = this.#context;
+    // The earlier connection's close frees its NAT port on the other firewalls.
+    if (known !== undefined) this.#reports.sendLast(known);
+    context.newEntries.delete(this.#key.hash);
+    const record = this.#add(entry, group, context.generations.next(known?.generation, ageMs), 0);
+    if (context.isActive(group)) record.openedIn = context.role(group).epoch;
+    return record;
+  }
+
+  #add(flow: FlowFields, group: number, generation: number, revision: number): Pending {
+    const record = this.#context.records.add(this.#key, group, { flow, generation, revision });
+    record.entry = 'present';
+    record.isLocal = true;
+    return record;
+  }
+
+  #lookUp(record: Pending): number {
+    record.entry = 'partial';
+    record.noteChange(this.#context.nowMs, repeatMs);
+    this.#partial.push(record);
+    return withheld;
+  }
+
+  /** @param isUrgent whether the other firewalls need it before the log brings it */
+  #publish(record: Pending, isUrgent: boolean): void {
+    const context = this.#context;
+    const { mode, epoch } = context.role(record.group);
+    const isReported = record.isLogged || record.openedIn === epoch;
+    record.noteChange(context.nowMs, repeatMs);
+    if (mode !== 'active') context.feed.hasUnreported = true;
+    else if (isReported && !context.records.unwritten.has(record)) record.reportedIn = epoch;
+    if (isUrgent || !context.logs(record.group)) context.records.unsent.add(record);
+    else if (context.settings.commitsRarely) context.records.gathered.add(record);
+  }
+}

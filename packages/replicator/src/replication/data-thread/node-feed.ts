@@ -1,0 +1,158 @@
+import type { ExpectationFields, FlowFields } from '@raftwall/flow-table';
+import { rareGatherMs } from '../../base/options.ts';
+import type { Clock } from '../../base/ports.ts';
+import { Alarm } from '../../base/tasks.ts';
+import {
+  DataCounts,
+  eventsPerReceipt,
+  type FromDataThread,
+  portIdFactor,
+} from './messages/channel.ts';
+import { RecordWriter } from './messages/record-list.ts';
+import type { PendingRecords } from './records/pending-records.ts';
+import { YoungConnections } from './young-connections.ts';
+
+interface FeedPorts {
+  readonly clock: Clock;
+  readonly post: (message: FromDataThread) => void;
+}
+
+/** Waking another thread costs more than a hundred events do. */
+const gatherMs = 25;
+const countsMs = 250;
+/** Messages that may wait for the node. Further events are lost, as in an overrun of the socket. */
+const unreadMax = 16 * eventsPerReceipt;
+
+/** Passes events and counts to the node, in order with all other messages. */
+export class NodeFeed {
+  counts = new DataCounts();
+  /** Whether a dump is being compared with the table. */
+  isWatched = false;
+  hasUnreported = false;
+  /** Whether routine events may wait for `rareGatherMs`. */
+  isRelaxed = false;
+  /** How often events were lost. The start counts, and the node counts alike. */
+  losses = 1;
+  /** Nothing is gathered until then. */
+  promptUntilMs = Number.NEGATIVE_INFINITY;
+  readonly young: YoungConnections;
+  readonly #ports: FeedPorts;
+  readonly #gathers: boolean;
+  readonly #recordsMax: number;
+  readonly #records = new RecordWriter();
+  readonly #alarm: Alarm;
+  #sentAtMs = Number.NEGATIVE_INFINITY;
+  #eventsSentAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether all the waiting events are routine. */
+  #isRoutine = true;
+  #isUrgent = false;
+  #unread = 0;
+  #hasLost = false;
+
+  constructor(ports: FeedPorts, pending: PendingRecords, gathers: boolean, batchSize: number) {
+    this.young = new YoungConnections((record) => {
+      pending.writeEvent(this.#records, record);
+      this.#flushIfFull();
+    });
+    this.#ports = ports;
+    this.#gathers = gathers;
+    this.#recordsMax = Math.min(1_000, batchSize);
+    this.#alarm = new Alarm(ports.clock, () => this.flush());
+  }
+
+  /** The caller has released the young connection with this key. The event is routine, unless the caller calls `shorten` too. */
+  addKernelEvent(kind: number, flow: FlowFields, value: number, portId: number): void {
+    this.#records.add(flow, kind + portId * portIdFactor, value);
+    this.#flushIfFull();
+  }
+
+  /** An event of the data thread itself. It may concern any young connection. */
+  add(kind: number, flow: FlowFields, value = 0): void {
+    this.young.releaseAll();
+    this.#records.add(flow, kind, value);
+    this.shorten();
+    this.#flushIfFull();
+  }
+
+  addExpectation(kind: number, expectation: ExpectationFields): void {
+    this.young.releaseAll();
+    this.#records.addExpectation(expectation, kind);
+    this.expedite();
+  }
+
+  /** One of the events so far is not routine. */
+  shorten(): void {
+    this.#isRoutine = false;
+  }
+
+  /** The events so far have a change that only the log brings to the standbys. */
+  expedite(): void {
+    this.#sentAtMs = this.#eventsSentAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** A packet waits for the commit of the events so far. */
+  urge(): void {
+    this.young.releaseAll();
+    this.#isUrgent = true;
+    this.flush();
+  }
+
+  /** Call it after each batch of work. */
+  check(nowMs: number): void {
+    if (this.#gathers && nowMs >= this.promptUntilMs) this.young.releaseDue(nowMs);
+    else this.young.releaseAll();
+    const hasEvents = this.#records.count > 0;
+    const eventsMs = this.isRelaxed && this.#isRoutine ? rareGatherMs : gatherMs;
+    const dueMs = hasEvents ? this.#eventsSentAtMs + eventsMs : this.#sentAtMs + countsMs;
+    const isPrompt = !this.#gathers || (hasEvents && nowMs < this.promptUntilMs);
+    if (isPrompt || nowMs >= dueMs) this.flush();
+    else this.#alarm.set(dueMs);
+  }
+
+  noteLoss(times: number): void {
+    this.losses += 1;
+    this.post({ kind: 'overrun', times });
+  }
+
+  post(message: FromDataThread): void {
+    this.young.releaseAll();
+    if (this.#records.count > 0) this.flush();
+    this.#ports.post(message);
+  }
+
+  /** @returns whether a loss of events has ended */
+  onReceipt(): boolean {
+    this.#unread -= eventsPerReceipt;
+    const hasEnded = this.#hasLost && this.#unread < 2 * eventsPerReceipt;
+    if (hasEnded) this.#hasLost = false;
+    return hasEnded;
+  }
+
+  flush(): void {
+    if (this.#hasLost || (this.#gathers && this.#unread >= unreadMax)) {
+      this.#records.reset();
+      if (this.#hasLost) return;
+      this.#hasLost = true;
+      this.noteLoss(1);
+      return;
+    }
+    this.#unread += 1;
+    const [{ counts, hasUnreported }, isUrgent] = [this, this.#isUrgent];
+    this.counts = new DataCounts();
+    this.#isUrgent = false;
+    this.#isRoutine = true;
+    this.#sentAtMs = this.#ports.clock.nowMs();
+    if (this.#records.count > 0) this.#eventsSentAtMs = this.#sentAtMs;
+    const records = this.#records.take();
+    const isRelaxed = this.#gathers && this.isRelaxed;
+    this.#ports.post({ kind: 'events', records, counts, isUrgent, isRelaxed, hasUnreported });
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+  }
+
+  #flushIfFull(): void {
+    if (this.#records.count >= this.#recordsMax) this.flush();
+  }
+}

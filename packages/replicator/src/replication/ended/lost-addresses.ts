@@ -1,0 +1,52 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import { formatAddress, parseAddress } from '../../base/address.ts';
+import type { Clock } from '../../base/ports.ts';
+import { WaitingList } from '../../base/waiting-list.ts';
+
+/** Beyond it the oldest are forgotten. */
+const addressesMax = 65_536;
+
+/** The addresses that have just left the active node. The kernel destroys masqueraded flows with them, and those may go on through another firewall. */
+export class LostAddresses {
+  readonly #clock: Clock;
+  readonly #addresses: WaitingList<null>;
+  #vipLostAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(keptMs: number, clock: Clock) {
+    this.#clock = clock;
+    this.#addresses = new WaitingList(keptMs, addressesMax, clock);
+  }
+
+  /** A VIP of the group is among them, so the traffic may be moving. */
+  get hasVip(): boolean {
+    return this.#clock.nowMs() < this.#vipLostAtMs + this.#addresses.waitMs;
+  }
+
+  keepFor(keptMs: number): void {
+    this.#addresses.waitMs = keptMs;
+  }
+
+  addVip(): void {
+    this.#vipLostAtMs = this.#clock.nowMs();
+  }
+
+  add(address: string): void {
+    const { family, bytes } = parseAddress(address);
+    this.#addresses.add(formatAddress(family, bytes), null);
+  }
+
+  /** Every flow of a group uses its VIPs, at least as its gateway. Any other address is used only by the flows with NAT to it. */
+  areUsedBy({ family, originalDestination, replyDestination }: FlowFields): boolean {
+    if (this.hasVip) return true;
+    if (this.#addresses.size === 0) return false;
+    return (
+      this.#addresses.has(formatAddress(family, replyDestination)) ||
+      this.#addresses.has(formatAddress(family, originalDestination))
+    );
+  }
+
+  clear(): void {
+    this.#vipLostAtMs = Number.NEGATIVE_INFINITY;
+    this.#addresses.clear();
+  }
+}

@@ -1,0 +1,32 @@
+import { isWitness } from '../../cluster/log/cluster-state.ts';
+import type { RevokedContext } from './revoked-context.ts';
+
+/** A standby repeats a record for a minute at most, and its next resync reports the entry. */
+const keptMs = 120_000;
+
+/** Decides when the active node no longer needs a group's revoked keys. A standby hands them over. */
+export class RevokedExpiry {
+  readonly #context: RevokedContext;
+  /** The last time at which a firewall may have missed a delete. */
+  #incompleteAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: RevokedContext) {
+    this.#context = context;
+  }
+
+  check(): void {
+    const { revoked, clock } = this.#context;
+    if (revoked.size === 0) return;
+    const nowMs = clock.nowMs();
+    if (!this.#areAllInSync) this.#incompleteAtMs = nowMs;
+    else if (nowMs - this.#incompleteAtMs >= keptMs) revoked.forgetUntil(nowMs - keptMs);
+  }
+
+  get #areAllInSync(): boolean {
+    const { capture, consensus, state, options, hasGap } = this.#context;
+    const { quorum, members } = consensus.status();
+    const others = members.filter(({ id }) => id !== options.node && !isWitness(state.member(id)));
+    const areReady = others.every(({ id, connected }) => connected && state.member(id)?.ready);
+    return quorum && capture.running && !hasGap() && areReady;
+  }
+}

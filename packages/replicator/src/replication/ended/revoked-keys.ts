@@ -1,0 +1,153 @@
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import type { ReplicatorOptions } from '../../base/options.ts';
+import { isWitness } from '../../cluster/log/cluster-state.ts';
+import type { NodeContext } from '../../cluster/log/node-context.ts';
+import type { DataThreadClient } from '../data-thread/client.ts';
+import type { KeyChange } from '../data-thread/messages/channel.ts';
+import { isOfMember, memberNumberOf } from '../data-thread/records/generation-clock.ts';
+import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+
+export interface RevokedKeysContext extends NodeContext {
+  readonly options: ReplicatorOptions;
+  readonly dataThread: DataThreadClient;
+  /** A running dump may still show the flow. */
+  readonly onRevoked: (flow: FlowFields) => void;
+}
+
+/** What is known of a delete, to tell the deleted connection from the tuple's next one. */
+interface Delete {
+  readonly atMs: number;
+  /** The applied index at that time, and the generation of the key's row, or 0. */
+  readonly index: number;
+  readonly generation: number;
+  /** The key is from an earlier run, which may have ended before it could store that the tuple is in use again. */
+  readonly isLoaded: boolean;
+}
+
+/** Beyond this number, the oldest keys are dropped. `Tenure` still keeps their rows from being written to this kernel again. */
+const keysMax = 131_072;
+
+/**
+ * The keys of the connections that a program or an operator has deleted on this MASTER, until every firewall has followed. Only this
+ * kernel's own packets may bring such a key back. No row, no other firewall and no restore may.
+ */
+export class RevokedKeys {
+  /** Gets each change that has to reach the disk. */
+  onChange: (change: KeyChange) => void = () => {};
+  readonly #context: RevokedKeysContext;
+  readonly #probe = new FlowKeyProbe();
+  /** Oldest first. */
+  readonly #keys = new Map<string, Delete>();
+  /** The data thread has a copy of the keys. */
+  readonly #unposted: KeyChange[] = [];
+
+  constructor(context: RevokedKeysContext) {
+    this.#context = context;
+  }
+
+  get size(): number {
+    return this.#keys.size;
+  }
+
+  keys(): Iterable<string> {
+    return this.#keys.keys();
+  }
+
+  all(): KeyChange[] {
+    return Array.from(this.#keys, ([key, { index }]) => [key, true, index]);
+  }
+
+  has(flow: FlowFields): boolean {
+    return this.#keys.size > 0 && this.#keys.has(this.#probe.set(flow).text());
+  }
+
+  /** Whether the row is of a deleted connection. Where another kernel is authoritative, a revoked key may have the tuple's next one. */
+  hasRow(slot: number): boolean {
+    const { table } = this.#context;
+    if (this.#keys.size === 0) return false;
+    const known = this.#keys.get(table.readProbe(slot, this.#probe).text());
+    if (known === undefined) return false;
+    if (table.localIndex(slot) <= known.index) return true;
+    const generation = table.generation(slot);
+    if (generation === 0) return false;
+    // The row is another node's copy of the deleted connection. For a later connection in this kernel, the key would have been forgotten.
+    return generation === known.generation || (!known.isLoaded && this.#isOwn(generation));
+  }
+
+  /** @returns the slot of the deleted connection's row, or -1 */
+  rowOf(key: string): number {
+    const { buffer, byteOffset } = Buffer.from(key, 'latin1');
+    const slot = this.#context.table.findProbe(this.#probe.read(new DataView(buffer), byteOffset));
+    return slot >= 0 && this.hasRow(slot) ? slot : -1;
+  }
+
+  /** The kernel has deleted the flow. */
+  add(flow: FlowFields): void {
+    const { table, appliedIndex, onRevoked } = this.#context;
+    const slot = table.findProbe(this.#probe.set(flow));
+    if (slot < 0 && (!isReplied(flow) || isClosedTcp(flow))) return;
+    const key = this.#probe.text();
+    if (slot >= 0) changeFlags(table, slot, SlotFlag.seenInKernel | SlotFlag.destroyedHere);
+    onRevoked(flow);
+    const generation = slot < 0 ? 0 : table.generation(slot);
+    this.#remember(key, { index: appliedIndex(), generation, isLoaded: false });
+    this.onChange([key, true, appliedIndex()]);
+  }
+
+  /** Takes a key that is on the disk already. */
+  load(key: string, index: number): void {
+    this.#remember(key, { index, generation: 0, isLoaded: true });
+  }
+
+  /** The kernel has the tuple's next connection. */
+  forget(flow: FlowFields): void {
+    if (this.has(flow)) this.#forget(this.#probe.text());
+  }
+
+  /** No firewall has the connections that were deleted until then. */
+  forgetUntil(atMs: number): void {
+    for (const [key, known] of this.#keys) {
+      if (known.atMs > atMs) return;
+      this.#forget(key);
+    }
+  }
+
+  #remember(key: string, known: Omit<Delete, 'atMs'>): void {
+    this.#keys.delete(key);
+    this.#keys.set(key, { atMs: this.#context.clock.nowMs(), ...known });
+    this.#post([key, true]);
+    if (this.#keys.size > keysMax) this.#dropOldest();
+  }
+
+  #isOwn(generation: number): boolean {
+    const { state, options } = this.#context;
+    const firewalls = state.members().filter((it) => !isWitness(it));
+    return isOfMember(generation, memberNumberOf(options.node, firewalls));
+  }
+
+  #forget(key: string): void {
+    this.#drop(key);
+    this.onChange([key, false]);
+  }
+
+  /** Many at once, because each walk of a Map first passes its deleted keys. */
+  #dropOldest(): void {
+    for (const key of this.#keys.keys()) {
+      if (this.#keys.size <= keysMax - 4_096) return;
+      this.#drop(key);
+    }
+  }
+
+  #drop(key: string): void {
+    this.#keys.delete(key);
+    this.#post([key, false]);
+  }
+
+  #post(change: KeyChange): void {
+    if (this.#unposted.push(change) > 1) return;
+    queueMicrotask(() =>
+      this.#context.dataThread.post({ kind: 'revoked', changes: this.#unposted.splice(0) }),
+    );
+  }
+}

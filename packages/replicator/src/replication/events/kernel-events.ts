@@ -1,0 +1,170 @@
+import { type ExpectationFields, type FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { KernelEventKind } from '../../base/ports.ts';
+import type { CaptureParts } from '../capture/capture.ts';
+import { DataEvent, withheld } from '../data-thread/messages/channel.ts';
+import { WriteResult } from '../data-thread/messages/peer-message.ts';
+import { Reason } from '../data-thread/planner/plan-facts.ts';
+import { replyProbeOf, sameReply } from '../flows/flow-place.ts';
+import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import { isRenewedElsewhere, isSuspectDestroy, outlives } from '../kernel/entry-timeouts.ts';
+import type { Forwarders } from '../relay/forwarders.ts';
+import type { OwnerChanges } from '../relay/owner-changes.ts';
+import type { Reconciler } from '../resync/reconciler.ts';
+
+interface Context extends CaptureParts {
+  readonly reconciler: Reconciler;
+  readonly forwarders: Forwarders;
+  readonly ownerChanges: OwnerChanges;
+  /** A packet has passed this kernel, which is not the active node's. */
+  readonly notePacket: () => void;
+}
+
+/** What a kernel destroys it had. */
+const ended = SlotFlag.destroyedHere | SlotFlag.seenInKernel;
+
+/** What this kernel reports of a group's flows: to capture while this node is active, else only for the repair of this kernel. */
+export class KernelEvents {
+  readonly #context: Context;
+  readonly #row = new FlowRecord();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** @param generation the value of the `DataEvent` */
+  handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
+    // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
+    if (entry.status & ConntrackStatus.natClash) return;
+    const { capture, reconciler, domain, notePacket } = this.#context;
+    reconciler.noteEvent(entry);
+    if (kind === KernelEventKind.new) reconciler.noteNew(entry);
+    this.#noteRevoked(kind, entry, portId);
+    if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
+    if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);
+    if (capture.running) {
+      if (generation > 0) capture.open(entry, generation);
+      else if (generation !== withheld) capture.handle(kind, entry, portId);
+    } else if (kind === KernelEventKind.destroy) this.#onDestroyHere(entry, portId, generation);
+    else if (portId === 0 && domain.contains(entry)) notePacket();
+  }
+
+  #noteRevoked(kind: number, entry: FlowFields, portId: number): void {
+    const { revoked, domain, options, isMaster } = this.#context;
+    if (kind === KernelEventKind.new) revoked.forget(entry);
+    if (kind !== KernelEventKind.destroy || portId === 0) return;
+    const isFinal = isMaster() && options.capture.foreignDeletes !== 'restore';
+    if (isFinal && domain.contains(entry)) revoked.add(entry);
+  }
+
+  #isRestored(entry: FlowFields, portId: number): boolean {
+    const { table, applier, capture } = this.#context;
+    const livesOn =
+      capture.destroys.isOfReturnedVip(entry, portId) || this.#hasExpiredEarly(entry, portId);
+    const slot = livesOn ? table.find(entry) : -1;
+    if (slot < 0) return false;
+    // A change of the mode empties the applier's queue. With these flags, a promotion or a resync restores the flow.
+    changeFlags(table, slot, SlotFlag.cutShort, SlotFlag.seenInKernel);
+    applier.restore(slot);
+    return true;
+  }
+
+  /** Until its first resync, a MASTER's timeouts lack the packets that have passed other firewalls. */
+  #hasExpiredEarly(entry: FlowFields, portId: number): boolean {
+    const { table, applier, hasGap } = this.#context;
+    if (applier.mode !== 'addOnly' && !hasGap()) return false;
+    const slot = portId !== 0 || isSuspectDestroy(entry, portId) ? -1 : table.find(entry);
+    if (slot >= 0) table.read(slot, this.#row);
+    return slot >= 0 && isRenewedElsewhere(this.#row);
+  }
+
+  /** An event of the data thread itself. */
+  handleRecord(kind: number, flow: FlowFields, value: number): void {
+    const { capture, reconciler, sync, applier, domain } = this.#context;
+    if (kind !== DataEvent.ended) reconciler.noteEvent(flow);
+    else if (domain.contains(flow)) applier.end(flow, Reason.closed, value);
+    if (kind === DataEvent.written) {
+      this.#context.revoked.forget(flow);
+      capture.window.shorten();
+    }
+    if (kind === DataEvent.held) sync.onHeld(flow);
+    else if (kind === DataEvent.found && value > 0) capture.noteUnheld(flow);
+    if (!capture.running) {
+      if (kind === DataEvent.displaced) this.#onDisplaced(flow);
+      else if (kind === DataEvent.dropped) this.#onDropped(flow, value);
+    } else if (kind === DataEvent.displaced) capture.deleted(flow);
+    else if (kind > DataEvent.written) return;
+    else if (value > 0) capture.open(flow, value);
+    else capture.adopt(flow);
+  }
+
+  /** The entry may have kept the tuple's next connection from the kernel. A running resync now skips that row. */
+  #onDisplaced(entry: FlowFields): void {
+    const { table, applier } = this.#context;
+    const slot = table.find(entry);
+    if (slot < 0) return;
+    changeFlags(table, slot, 0, SlotFlag.inKernel);
+    table.read(slot, this.#row);
+    if (!sameReply(this.#row, entry)) applier.enqueue(slot);
+  }
+
+  /** The rows that have the flow's tuples were kept from the kernel. */
+  #onDropped(flow: FlowFields, result: number): void {
+    const { table, applier, forwarders } = this.#context;
+    if (!isClosedTcp(flow)) this.#context.reconciler.pace.doubt();
+    // This kernel has seen it close.
+    if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
+    if (result !== 0 && applier.mode === 'standby') applier.end(flow, Reason.revoked);
+    if (result > 0 && result !== WriteResult.revoked) forwarders.announce(result);
+    for (const slot of [table.find(flow), table.findOpposite(replyProbeOf(flow))]) {
+      if (slot < 0) continue;
+      changeFlags(table, slot, 0, SlotFlag.inKernel);
+      applier.enqueue(slot);
+    }
+  }
+
+  /** What helpers expect, between the events of the batch that is being handled. */
+  handleExpectation(kind: number, expectation: ExpectationFields): void {
+    const { capture, applier, ownerChanges } = this.#context;
+    if (capture.running) capture.handleExpectation(kind, expectation);
+    else if (applier.mode === 'standby') ownerChanges.reportExpectation(kind, expectation);
+    else if (kind === KernelEventKind.destroy) applier.expectations.noteEnded(expectation);
+  }
+
+  /**
+   * A flow left this kernel while another node's, or nobody's, is the truth. Once this node may be carrying traffic that is
+   * the flow's end (rule K8), unless it may have gone with an address (rule K6); before, it is an extension that ran out or somebody's delete,
+   * and the kernel follows the table.
+   */
+  #onDestroyHere(entry: FlowFields, portId: number, value: number): void {
+    const { table, applier, foreignDeletes, ownerChanges } = this.#context;
+    const slot = table.find(entry);
+    // Without a quorum, a MASTER's new flows have no rows.
+    if (slot < 0 && portId !== 0 && applier.mode === 'addOnly')
+      foreignDeletes.note(portId, 'replicated', entry);
+    if (slot < 0) return;
+    const isEnd = applier.mode === 'addOnly' && value !== withheld;
+    let flags = table.localFlags(slot);
+    if (isEnd && isSuspectDestroy(entry, portId)) flags |= SlotFlag.cutShort;
+    else if (isEnd && this.#isOfRow(entry, slot)) flags |= ended;
+    table.setLocalFlags(slot, flags & ~SlotFlag.inKernel);
+    const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));
+    if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored', entry);
+    table.read(slot, this.#row);
+    const hasExpired = isClosedTcp(this.#row) && !outlives(this.#row);
+    // A SYN has ended it, or its own time.
+    const isOver =
+      portId === 0 && isClosedTcp(entry) && (hasExpired || this.#context.isForwarding());
+    if (!isReplicated && !isOver) applier.enqueue(slot);
+  }
+
+  /** A MASTER keeps the entry of a tuple's earlier connection until the row of the next one has replaced it. */
+  #isOfRow(entry: FlowFields, slot: number): boolean {
+    const { table } = this.#context;
+    const flags = table.localFlags(slot);
+    if (flags & SlotFlag.inKernel) return true;
+    table.read(slot, this.#row);
+    return (flags & SlotFlag.queued) === 0 && sameReply(this.#row, entry);
+  }
+}

@@ -1,0 +1,76 @@
+import {
+  FlowAttribute,
+  type FlowFields,
+  type FlowKeyFields,
+  FlowKeyProbe,
+  FlowRecord,
+} from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { type Prefix, prefixContains, sameAddress } from '../../base/address.ts';
+
+export const natStatus = ConntrackStatus.sourceNat | ConntrackStatus.destinationNat;
+
+/** Whether the flow is in one of these conntrack zones, in either direction. */
+export function isInZone(flow: FlowFields, zones: ReadonlySet<number>): boolean {
+  const isDirectional = (flow.attributes & FlowAttribute.zoneDirection) !== 0;
+  const isReplyZoned = isDirectional && flow.zoneDirection === 2;
+  return zones.has(flow.zone) || (isReplyZoned && zones.has(flow.replyZone));
+}
+
+/** Whether one of its addresses, of either tuple, is in one of the prefixes. */
+export function touches(flow: FlowFields, prefixes: readonly Prefix[]): boolean {
+  return prefixes.some(
+    (prefix) =>
+      prefix.family === flow.family &&
+      (prefixContains(prefix, flow.originalSource) ||
+        prefixContains(prefix, flow.originalDestination) ||
+        prefixContains(prefix, flow.replySource) ||
+        prefixContains(prefix, flow.replyDestination)),
+  );
+}
+
+/** Whether two flows that one look-up has matched have the same original tuple. */
+export function sameKey(left: FlowKeyFields, right: FlowKeyFields): boolean {
+  return (
+    left.originalL4 === right.originalL4 &&
+    sameAddress(left.originalSource, right.originalSource) &&
+    sameAddress(left.originalDestination, right.originalDestination)
+  );
+}
+
+const [replyKey, replyProbe] = [new FlowRecord(), new FlowKeyProbe()];
+
+/** The reply tuple as a hashed key, valid until the next call. */
+export function replyProbeOf(flow: FlowFields): FlowKeyProbe {
+  return replyProbe.set(replyKeyOf(flow, replyKey));
+}
+
+/** The reply tuple as a key. */
+export function replyKeyOf(flow: FlowFields, key: FlowRecord = new FlowRecord()): FlowRecord {
+  key.copyKeyFrom(flow);
+  key.originalSource.set(flow.replySource);
+  key.originalDestination.set(flow.replyDestination);
+  key.originalL4 = flow.replyL4;
+  return key;
+}
+
+/** The kernel finds an entry by either tuple. The reply tuple misses the client's next connection, if that has another NAT port. */
+export function nameByReply(flow: FlowRecord): void {
+  if (flow.attributes & FlowAttribute.zoneDirection) return;
+  flow.originalSource.set(flow.replySource);
+  flow.originalDestination.set(flow.replyDestination);
+  flow.originalL4 = flow.replyL4;
+}
+
+/** Whether two lives of an original tuple are translated alike. */
+export function sameReply(left: FlowFields, right: FlowFields): boolean {
+  return (
+    left.replyL4 === right.replyL4 &&
+    sameAddress(left.replySource, right.replySource) &&
+    sameAddress(left.replyDestination, right.replyDestination)
+  );
+}
+
+export function markOf(flow: FlowFields): number {
+  return flow.attributes & FlowAttribute.mark ? flow.mark >>> 0 : 0;
+}

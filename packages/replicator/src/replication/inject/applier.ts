@@ -1,0 +1,316 @@
+import {
+  type ExpectationFields,
+  FlowAttribute,
+  type FlowFields,
+  FlowKeyProbe,
+} from '@raftwall/flow-table';
+import { countBy } from '../../base/metrics.ts';
+import type { InjectionMode } from '../../base/ports.ts';
+import type { RecordWriter } from '../data-thread/messages/record-list.ts';
+import { Reason } from '../data-thread/planner/plan-facts.ts';
+import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import type { TableContext } from '../group-context.ts';
+import { EntryTimeouts } from '../kernel/entry-timeouts.ts';
+import { ExpectationInjector } from './expectation-injector.ts';
+import { RetryQueue } from './retry-queue.ts';
+import { EndQueue, RowQueue } from './row-queues.ts';
+
+/** Why a row that has not changed needs the planner. */
+type Finding = 'dumped' | 'movedHere' | 'expiring' | 'movedAway';
+
+/** After so many rows with a finding, the log's changes have their turn again. */
+const findingsPerTurn = 5_000;
+
+/** Sends rows to the data thread's planner in order, and knows how far this kernel has followed the log. It chooses no command. */
+export class Applier {
+  readonly timeouts: EntryTimeouts;
+  readonly expectations: ExpectationInjector;
+  readonly writesKernel: boolean;
+  /** Deletes. They are sent while this node is a standby, and discarded when it becomes active. */
+  readonly ends: EndQueue;
+  /** Counts the rows that were queued while this kernel was not authoritative. They get extended timeouts. */
+  enqueued = 0;
+  /** This kernel may lack rows that nobody has queued. So an empty queue does not show that it is in sync. */
+  isBehind = false;
+  readonly #context: TableContext;
+  /** An operator's deletes, which a MASTER follows too. */
+  readonly #revokedEnds: EndQueue;
+  readonly #retries: RetryQueue;
+  readonly #changed: RowQueue;
+  /** The kernel refuses a related flow before its master. */
+  readonly #related: RowQueue;
+  readonly #findings: Record<Finding, RowQueue>;
+  readonly #probe = new FlowKeyProbe();
+  #mode: InjectionMode = 'blocked';
+  #modeChanges = 0;
+  #isRunning = false;
+  #waiters: (() => void)[] = [];
+  #appliedIndex = 0;
+  #kernelIndex = 0;
+  /** When the oldest change was queued: of those that wait for the next turn, and of those that are being sent. */
+  #queuedAtMs = Number.POSITIVE_INFINITY;
+  #sentQueuedAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(context: TableContext) {
+    const mode = (): InjectionMode => this.#mode;
+    const write = (page: RecordWriter): Promise<Int32Array> =>
+      context.dataThread.write(page, this.timeouts.outageSeconds);
+    this.#context = context;
+    this.writesKernel = context.options.applier.writesKernel;
+    this.timeouts = new EntryTimeouts(context.options.applier, (flow) =>
+      context.admission.isSync(flow),
+    );
+    this.#retries = new RetryQueue(context, this.enqueue.bind(this), () => this.#checkIdle());
+    const shared = { ...context, mode, write, retries: this.#retries };
+    const queue = (reason: number): RowQueue => new RowQueue(shared, reason);
+    this.expectations = new ExpectationInjector(shared);
+    this.ends = new EndQueue(shared, 'standby');
+    this.#revokedEnds = new EndQueue(shared, 'addOnly');
+    this.#changed = queue(Reason.changed);
+    this.#related = queue(Reason.changed);
+    this.#findings = {
+      movedAway: queue(Reason.movedAway),
+      dumped: queue(Reason.dumped),
+      movedHere: queue(Reason.movedHere),
+      expiring: queue(Reason.expiring),
+    };
+  }
+
+  get mode(): InjectionMode {
+    return this.#mode;
+  }
+
+  /** The side that a resync takes as authoritative; null while neither may be repaired. */
+  get truth(): 'kernel' | 'table' | null {
+    if (this.#mode === 'active') return 'kernel';
+    return this.#mode === 'standby' ? 'table' : null;
+  }
+
+  /** Flows that wait for the kernel. */
+  get queued(): number {
+    return Object.values(this.#findings).reduce((sum, { count }) => sum + count, this.#changes);
+  }
+
+  /** Since when a change of the table has been waiting for this standby's kernel. Infinite if none is. */
+  get waitingSinceMs(): number {
+    if (this.#mode !== 'standby') return Number.POSITIVE_INFINITY;
+    return Math.min(this.#queuedAtMs, this.#sentQueuedAtMs);
+  }
+
+  get #changes(): number {
+    const rows = this.#changed.count + this.#related.count;
+    return rows + (this.#dueEnds?.count ?? 0) + this.expectations.count;
+  }
+
+  get #dueEnds(): EndQueue | null {
+    if (this.#mode === 'addOnly') return this.#revokedEnds;
+    return this.#mode === 'standby' ? this.ends : null;
+  }
+
+  /** The log index with which this kernel is in sync. */
+  get kernelIndex(): number {
+    return this.#mode === 'active' ? this.#appliedIndex : this.#kernelIndex;
+  }
+
+  /** @returns a test of whether the mode has stayed as it is now. A change and a change back count too: the table may be another one. */
+  watchMode(): () => boolean {
+    const changes = this.#modeChanges;
+    return () => changes === this.#modeChanges;
+  }
+
+  setMode(mode: InjectionMode): void {
+    if (this.#mode === mode) return;
+    // A MASTER's kernel is in sync only if it was so before. A new standby's needs a resync.
+    const wasInSync = this.#mode === 'active' || (this.#mode === 'standby' && !this.isBehind);
+    this.isBehind = mode === 'standby' || (mode === 'addOnly' && !wasInSync);
+    this.#mode = mode;
+    this.#modeChanges += 1;
+    this.expectations.clear();
+    this.#retries.clear();
+    if (mode !== 'addOnly') this.#revokedEnds.drop();
+    if (mode === 'active') this.ends.drop();
+    if (mode === 'standby' || mode === 'addOnly') this.#run();
+    else this.#dropRows();
+  }
+
+  /** A snapshot replaces the table. */
+  reset(): void {
+    this.#kernelIndex = 0;
+  }
+
+  /** All that this kernel lacked has been queued. */
+  confirmInSync(): void {
+    this.isBehind = false;
+    this.#checkIdle();
+  }
+
+  /** Everything up to `index` is applied to the table, and its changes are queued. */
+  setAppliedIndex(index: number): void {
+    this.#appliedIndex = index;
+    this.#checkIdle();
+  }
+
+  /** The row has changed, or the kernel lacks it. */
+  enqueue(slot: number): void {
+    if (this.#mode !== 'standby' && this.#mode !== 'addOnly') return;
+    this.enqueued += 1;
+    this.#enqueue(slot);
+  }
+
+  /** The kernel has lost a flow that is not over. Unlike `enqueue`, this also works on the active node. */
+  restore(slot: number): void {
+    changeFlags(this.#context.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
+    if (this.#mode !== 'blocked') this.#enqueue(slot);
+  }
+
+  note(finding: Finding, slot: number): void {
+    if (finding !== 'movedAway' || this.#context.options.applier.excusesWindows)
+      this.#push(this.#findings[finding], slot);
+  }
+
+  /** The table has no row for this flow. @param reason from `Reason.closed` to `Reason.extra` */
+  end(flow: FlowFields, reason: number, generation = 0): void {
+    if (this.#mode === 'active' || !this.writesKernel) return;
+    const isQueued = this.ends.push(flow, reason, generation);
+    if (this.#mode === 'standby') this.#onPushed(isQueued);
+  }
+
+  /** An operator has deleted the flow on another firewall. Its copy goes even if this node is MASTER, or turns out to be at its start. */
+  revoke(flow: FlowFields, generation: number): void {
+    if (this.#mode === 'active' || this.#mode === 'standby' || !this.writesKernel) return;
+    const isQueued = this.#revokedEnds.push(flow, Reason.revoked, generation);
+    if (this.#mode === 'addOnly') this.#onPushed(isQueued);
+  }
+
+  expectationChanged(expectation: ExpectationFields, change: 'expected' | 'gone'): void {
+    if (change === 'expected') this.expectations.made(expectation);
+    else this.expectations.gone(expectation);
+    if (this.expectations.count > 0) this.#run();
+  }
+
+  /** Resolves when the planner has decided about all that was queued before the call. */
+  drained(): Promise<void> {
+    return this.#isRunning
+      ? new Promise((resolve) => this.#waiters.push(resolve))
+      : Promise.resolve();
+  }
+
+  #enqueue(slot: number): void {
+    const { table } = this.#context;
+    if (table.localFlags(slot) & SlotFlag.queued) return;
+    const queue = table.attributes(slot) & FlowAttribute.master ? this.#related : this.#changed;
+    if (this.#push(queue, slot)) changeFlags(table, slot, SlotFlag.queued);
+  }
+
+  #push(queue: RowQueue, slot: number): boolean {
+    return (
+      this.writesKernel &&
+      this.#onPushed(queue.push(this.#context.table.readProbe(slot, this.#probe)))
+    );
+  }
+
+  #onPushed(isQueued: boolean): boolean {
+    if (isQueued) this.#run();
+    else {
+      this.#context.counters.applierDropped += 1;
+      this.#context.requestResync('applier queue full');
+    }
+    return isQueued;
+  }
+
+  #dropRows(): void {
+    for (const queue of [this.#changed, this.#related, ...Object.values(this.#findings)])
+      queue.drop();
+  }
+
+  #checkIdle(): void {
+    if (!this.#isRunning && this.#reach(this.#appliedIndex))
+      this.#context.dispatch({ kind: 'poll' });
+  }
+
+  /** The changes up to this index are written. @returns whether the kernel's index has moved */
+  #reach(index: number): boolean {
+    const reached = Math.min(index, this.#retries.index);
+    const isBlocked = this.#mode === 'blocked' && this.#context.table.size > 0;
+    if (this.isBehind || isBlocked || reached <= this.#kernelIndex) return false;
+    this.#kernelIndex = reached;
+    return true;
+  }
+
+  #run(): void {
+    if (this.#queuedAtMs === Number.POSITIVE_INFINITY && this.#changes > 0)
+      this.#queuedAtMs = this.#context.clock.nowMs();
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    // The rest of the commit is queued first, and the data thread gets the commit before its rows.
+    void Promise.resolve().then(async () => {
+      while (this.queued > 0 || this.#waiters.length > 0) {
+        const waiters = this.#waiters.splice(0);
+        await this.#runPass().catch((error) => this.#onSendFailed(error));
+        for (const resolve of waiters) resolve();
+        this.#context.dispatch({ kind: 'poll' });
+      }
+      this.#isRunning = false;
+      // A change of the mode may have dropped the queues.
+      this.#queuedAtMs = Number.POSITIVE_INFINITY;
+      this.#checkIdle();
+    });
+  }
+
+  /** Takes only the findings that wait now, so that a pass ends under load too. A resync may have a million, so they are sent in turns. */
+  async #runPass(): Promise<void> {
+    const left = new Map(Object.values(this.#findings).map((queue) => [queue, queue.count]));
+    const sendFindings = async (queue: RowQueue): Promise<void> => {
+      const count = Math.min(left.get(queue)!, findingsPerTurn);
+      left.set(queue, left.get(queue)! - count);
+      if (count > 0) await this.#send(queue, count);
+    };
+    const { movedAway, dumped, movedHere, expiring } = this.#findings;
+    do {
+      // Stale windows drop packets.
+      await sendFindings(movedAway);
+      await this.#sendChanges();
+      for (const queue of [dumped, movedHere, expiring]) await sendFindings(queue);
+    } while ([...left.values()].some((count) => count > 0));
+  }
+
+  /** Takes only the changes that wait now. */
+  async #sendChanges(): Promise<void> {
+    const [index, sendExpectations] = [this.#appliedIndex, this.expectations.take()];
+    const ends = this.#dueEnds;
+    const [changed, related] = [this.#changed.count, this.#related.count];
+    this.#sentQueuedAtMs = this.#queuedAtMs;
+    this.#queuedAtMs = Number.POSITIVE_INFINITY;
+    try {
+      if (ends !== null) await this.#send(ends, ends.count);
+      if (changed > 0) await this.#send(this.#changed, changed);
+      await sendExpectations();
+      if (related > 0) await this.#send(this.#related, related);
+    } finally {
+      this.#sentQueuedAtMs = Number.POSITIVE_INFINITY;
+    }
+    this.#reach(index);
+  }
+
+  /** Fills a page while the kernel works on those before. */
+  async #send(queue: RowQueue | EndQueue, count: number): Promise<void> {
+    const { batchMessagesMax, batchesInFlightMax } = this.#context.options.applier;
+    let left = count;
+    const sendPages = async (): Promise<void> => {
+      while (left > 0) {
+        left -= batchMessagesMax;
+        await queue.sendPage(batchMessagesMax + Math.min(0, left));
+      }
+    };
+    await Promise.all(Array.from({ length: batchesInFlightMax }, sendPages));
+  }
+
+  /** It is not known which of the rows the kernel has taken. */
+  #onSendFailed(error: unknown): void {
+    this.isBehind = true;
+    this.#modeChanges += 1;
+    this.#dropRows();
+    countBy(this.#context.counters.kernelFailures, 'send');
+    this.#context.requestResync(`sending to the kernel failed: ${String(error)}`);
+  }
+}

@@ -1,0 +1,57 @@
+import { FlowKeyProbe } from '@raftwall/flow-table';
+import { Alarm } from '../../base/tasks.ts';
+import { SlotFlag } from '../flows/local-flag.ts';
+import type { TableContext } from '../group-context.ts';
+
+const retryMs = 200;
+/** By then the active node has decided a conflict, and an unanswered handshake no longer keeps its NAT port. */
+const triesMax = 8;
+const rowsMax = 4_096;
+
+/** The rows that an entry or a pending record keeps out of the kernel. They are written again, and beyond the limits left to a resync. */
+export class RetryQueue {
+  /** The kernel is in sync up to this log index at most. */
+  index = Number.POSITIVE_INFINITY;
+  readonly #context: TableContext;
+  readonly #rows = new Map<string, { key: FlowKeyProbe; index: number; tries: number }>();
+  readonly #alarm: Alarm;
+
+  /** @param onChecked `index` may have moved */
+  constructor(context: TableContext, enqueue: (slot: number) => void, onChecked: () => void) {
+    this.#context = context;
+    this.#alarm = new Alarm(context.clock, () => {
+      this.#retry(enqueue);
+      onChecked();
+    });
+  }
+
+  add(slot: number): void {
+    const { table, clock } = this.#context;
+    if (this.#rows.size >= rowsMax) return;
+    const [key, index] = [table.readProbe(slot, new FlowKeyProbe()), table.localIndex(slot) - 1];
+    if (this.#rows.has(key.text())) return;
+    this.#rows.set(key.text(), { key, index, tries: 0 });
+    this.index = Math.min(this.index, index);
+    this.#alarm.set(clock.nowMs() + retryMs);
+  }
+
+  clear(): void {
+    this.#rows.clear();
+    this.index = Number.POSITIVE_INFINITY;
+  }
+
+  #retry(enqueue: (slot: number) => void): void {
+    const { table, clock } = this.#context;
+    this.index = Number.POSITIVE_INFINITY;
+    for (const [name, row] of this.#rows) {
+      const slot = table.findProbe(row.key);
+      if (slot < 0 || table.localFlags(slot) & SlotFlag.inKernel || ++row.tries > triesMax)
+        this.#rows.delete(name);
+      else {
+        this.index = Math.min(this.index, row.index);
+        this.#alarm.set(clock.nowMs() + retryMs);
+        enqueue(slot);
+      }
+    }
+  }
+}

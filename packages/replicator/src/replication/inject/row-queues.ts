@@ -1,0 +1,175 @@
+import { type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
+import { countBy } from '../../base/metrics.ts';
+import { Errno, type InjectionMode } from '../../base/ports.ts';
+import { noteFactor } from '../data-thread/messages/channel.ts';
+import { WriteResult } from '../data-thread/messages/peer-message.ts';
+import { RecordReader, RecordWriter } from '../data-thread/messages/record-list.ts';
+import { Reason, RowNote } from '../data-thread/planner/plan-facts.ts';
+import { isClosingTcp } from '../flows/flow-progress.ts';
+import { KeyQueue } from '../flows/key-queue.ts';
+import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import type { TableContext } from '../group-context.ts';
+import type { RetryQueue } from './retry-queue.ts';
+
+export interface InjectContext extends TableContext {
+  readonly retries: RetryQueue;
+  readonly mode: () => InjectionMode;
+  /** Takes the page to the planner, and empties it at once. */
+  readonly write: (page: RecordWriter) => Promise<Int32Array>;
+}
+
+const { inKernel, seenInKernel, destroyedHere, cutShort, queued } = SlotFlag;
+const [page, reader] = [new RecordWriter(), new RecordReader()];
+const [key, row] = [new FlowKeyProbe(), new FlowRecord()];
+
+/** The keys of the rows that wait for the planner for one reason. A row is read in its turn, so one that changed ten times is sent once. */
+export class RowQueue extends KeyQueue {
+  readonly #reason: number;
+  readonly #context: InjectContext;
+
+  constructor(context: InjectContext, reason: number) {
+    super(context.options.applier.queueBytesMax);
+    this.#reason = reason;
+    this.#context = context;
+  }
+
+  drop(): void {
+    while (this.count > 0) this.#next();
+  }
+
+  async sendPage(rows: number): Promise<void> {
+    const { table, domain, revoked, appliedIndex, mode, write } = this.#context;
+    const [sent, index, nowMs] = [new KeyQueue(Infinity), appliedIndex(), table.nowMs()];
+    for (let left = Math.min(rows, this.count); left > 0; left -= 1) {
+      const slot = this.#next();
+      if (slot < 0) continue;
+      const flags = table.localFlags(slot);
+      const reason =
+        this.#reason === Reason.changed && !(flags & inKernel) ? Reason.missing : this.#reason;
+      table.read(slot, row, nowMs);
+      if (!domain.contains(row) || (mode() === 'addOnly' && masterSkips(row, reason, flags)))
+        continue;
+      if (mode() === 'standby' ? revoked.hasRow(slot) : revoked.has(row)) continue;
+      page.add(row, reason + noteFactor * this.#notesOf(slot), table.generation(slot));
+      sent.push(key);
+    }
+    if (sent.count === 0) return;
+    for (const result of await write(page)) {
+      sent.shift(key);
+      const slot = table.findProbe(key);
+      if (result !== WriteResult.taken) countRefusal(result, this.#context);
+      // A row that has changed meanwhile may be of the tuple's next connection. It is queued again.
+      if (this.#reason <= Reason.dumped && slot >= 0 && table.localIndex(slot) <= index)
+        this.#onResult(slot, result);
+    }
+  }
+
+  /** @returns the slot of the next key, or -1 if its row has gone */
+  #next(): number {
+    const { table } = this.#context;
+    this.shift(key);
+    const slot = table.findProbe(key);
+    if (slot >= 0 && this.#reason === Reason.changed) changeFlags(table, slot, 0, queued);
+    return slot;
+  }
+
+  #notesOf(slot: number): number {
+    const { table, steering } = this.#context;
+    const owner = steering()?.isOwnedElsewhere(row) ? RowNote.ownedElsewhere : 0;
+    const rival = table.findRival(slot);
+    if (rival < 0) return owner;
+    const isNewer = table.localIndex(slot) > table.localIndex(rival);
+    return owner | (isNewer ? RowNote.olderRival : RowNote.newerRival);
+  }
+
+  #onResult(slot: number, result: number): void {
+    const { table, retries, mode } = this.#context;
+    if (result === WriteResult.taken)
+      changeFlags(table, slot, inKernel | seenInKernel, destroyedHere | cutShort);
+    else changeFlags(table, slot, 0, inKernel);
+    if (result === WriteResult.later || result === -Errno.eexist) retries.add(slot);
+    // The active node's kernel has given the NAT port to another flow of the table. The next resync deletes this row.
+    else if (result === WriteResult.replyInUse && mode() === 'active' && table.findRival(slot) >= 0)
+      changeFlags(table, slot, seenInKernel | destroyedHere);
+  }
+}
+
+/** The flows that wait for the planner and have no row, or no longer. So they are kept whole, in packed pages. */
+export class EndQueue {
+  count = 0;
+  /** How many entries were deleted for a resync, and whether one was left to the next. A resync resets both. */
+  deletedExtras = 0;
+  hasLeftovers = false;
+  readonly #context: InjectContext;
+  readonly #sentIn: InjectionMode;
+  readonly #last = new RecordWriter();
+  #pages: Uint8Array[] = [];
+  #bytes = 0;
+
+  /** @param sentIn the mode in which they are sent */
+  constructor(context: InjectContext, sentIn: InjectionMode) {
+    this.#sentIn = sentIn;
+    this.#context = context;
+  }
+
+  /** @returns false if the queue is full */
+  push(flow: FlowFields, reason: number, generation: number): boolean {
+    if (this.#bytes >= this.#context.options.applier.queueBytesMax) return false;
+    this.#last.add(flow, reason, generation);
+    this.count += 1;
+    if (this.#last.count >= this.#context.options.applier.batchMessagesMax) this.#endPage();
+    return true;
+  }
+
+  drop(): void {
+    this.#last.reset();
+    [this.#pages, this.#bytes, this.count] = [[], 0, 0];
+  }
+
+  async sendPage(): Promise<void> {
+    if (this.#context.mode() !== this.#sentIn) return;
+    if (this.#pages.length === 0) this.#endPage();
+    const [bytes, reasons]: [Uint8Array, number[]] = [this.#pages.shift()!, []];
+    this.#bytes -= bytes.length;
+    for (reader.reset(bytes); reader.next(); this.count -= 1) {
+      if (this.#isOvertaken(reader.flow)) continue;
+      page.add(reader.flow, reader.tag, reader.value);
+      reasons.push(reader.tag);
+    }
+    if (reasons.length === 0) return;
+    for (const [at, result] of (await this.#context.write(page)).entries()) {
+      countRefusal(result, this.#context);
+      this.hasLeftovers ||= result === WriteResult.later;
+      if (result === WriteResult.taken && reasons[at] === Reason.extra) this.deletedExtras += 1;
+    }
+  }
+
+  /** Whether the entry with this tuple may belong to a newer row by now. The kernel finds an entry by the tuples of both directions. */
+  #isOvertaken(flow: FlowFields): boolean {
+    const { table } = this.#context;
+    const [slot, opposite] = [table.findProbe(key.set(flow)), table.findOpposite(key)];
+    // Where packets pass, the new row's own write replaces the entry, which leaves no gap.
+    if (slot >= 0 && this.#context.isForwarding()) return true;
+    if (slot >= 0 && (table.localFlags(slot) & (queued | inKernel)) !== queued) return true;
+    return opposite >= 0 && (table.localFlags(opposite) & inKernel) !== 0;
+  }
+
+  #endPage(): void {
+    this.#pages.push(this.#last.take());
+    this.#bytes += this.#pages.at(-1)!.length;
+  }
+}
+
+/** The packets of a MASTER keep its open flows current, and a flow that has ended there is over. */
+function masterSkips(flow: FlowFields, reason: number, flags: number): boolean {
+  return (flags & destroyedHere) !== 0 || (reason === Reason.changed && !isClosingTcp(flow));
+}
+
+function countRefusal(result: number, { counters, room, errnoName }: InjectContext): void {
+  if (result === WriteResult.full) {
+    counters.noRoom += 1;
+    room.refused += 1;
+  } else if (result === WriteResult.incomplete) counters.incomplete += 1;
+  else if (result < 0) countBy(counters.kernelFailures, errnoName(-result));
+  else if (result >= WriteResult.originalInUse) countBy(counters.kernelFailures, 'EEXIST');
+}

@@ -1,0 +1,61 @@
+import type { RoomOptions } from '../../base/options.ts';
+import type { KernelView } from '../../base/ports.ts';
+
+type Counted = Pick<KernelView, 'count' | 'countMax'>;
+
+const countAgeMs = 100;
+
+/**
+ * Rule K15: a kernel that is nearly full gets no more flows, since each create over its limit evicts another one. A node
+ * that had to leave flows out is not fit to take over until a comparison has found room for all.
+ */
+export class Room {
+  /** How many rows were left out since the last resync that left none out. */
+  refused = 0;
+  countedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #options: RoomOptions;
+  readonly #kernel: Counted;
+  #entries = 0;
+  #limit = 0;
+
+  constructor(options: RoomOptions, kernel: Counted) {
+    this.#options = options;
+    this.#kernel = kernel;
+  }
+
+  /** The effective limit; infinite if there is none. */
+  get entriesMax(): number {
+    return Math.min(this.#kernel.countMax() || Infinity, this.#options.entriesMax ?? Infinity);
+  }
+
+  get capacity(): number {
+    return Math.max(
+      0,
+      Math.floor(this.entriesMax * this.#options.createShare) - this.#kernel.count(),
+    );
+  }
+
+  /** Takes the place of one flow; false if there is none. A count reads two files of /proc, so it serves for a while. */
+  take(isPreferred: boolean, nowMs: number): boolean {
+    if (nowMs - this.countedAtMs >= countAgeMs) {
+      [this.#entries, this.#limit] = [this.#kernel.count(), this.entriesMax];
+      this.countedAtMs = nowMs;
+    }
+    const share = isPreferred ? this.#options.assuredShare : this.#options.createShare;
+    const isFree = this.#entries < Math.floor(this.#limit * share);
+    if (isFree) this.#entries += 1;
+    return isFree;
+  }
+
+  /** What is wrong, in words, or null. */
+  get shortage(): string | null {
+    if (this.refused === 0) return null;
+    const { entriesMax } = this.#options;
+    const limit = this.entriesMax;
+    const name = entriesMax === limit ? 'kernel.maxEntries' : 'nf_conntrack_max';
+    return (
+      `the kernel has no room for all flows: ${this.#kernel.count()} entries, ` +
+      `${name} is ${limit}, and flows are created up to ${this.#options.createShare * 100} % of it`
+    );
+  }
+}

@@ -1,0 +1,47 @@
+import { FlowAttribute } from '@raftwall/flow-table';
+import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { Errno } from '../../base/ports.ts';
+
+/** A flow is still worth having without these. */
+const optional = ['master', 'helper', 'labels'] as const;
+
+/** What the kernel means by an errno (ctnetlink_create_conntrack): no such master, no such helper, no room for labels. */
+const culprits: ReadonlyMap<number, number> = new Map([
+  [Errno.enoent, FlowAttribute.master],
+  [Errno.eopnotsupp, FlowAttribute.helper],
+  [Errno.enospc, FlowAttribute.labels],
+]);
+
+const sequenceAdjust = FlowAttribute.sequenceAdjustOriginal | FlowAttribute.sequenceAdjustReply;
+const anyOptional = FlowAttribute.master | FlowAttribute.helper | FlowAttribute.labels;
+/** These errnos name no attribute: it may be any of them. */
+const vague: ReadonlySet<number> = new Set([Errno.einval, Errno.erange]);
+
+/**
+ * Which attributes to leave out when a message is tried again (rule K13).
+ *
+ * @param sent attributes that the refused message carried.
+ * @returns `FlowAttribute` bits; 0 if the errno is not about an attribute that may be left out.
+ */
+export function refusedAttributes(errno: number, sent: number): number {
+  const suspected = culprits.get(errno) ?? (vague.has(errno) ? anyOptional : 0);
+  return suspected & sent;
+}
+
+/** Names of attributes, for counters. */
+export function namesOfRefused(attributes: number): readonly string[] {
+  return optional.filter((it) => attributes & FlowAttribute[it]);
+}
+
+const sequenceAdjusted = ConntrackStatus.sequenceAdjust;
+
+/**
+ * Whether everything is known without which the flow's packets would be falsified (rule K13): one whose sequence numbers
+ * the kernel shifts must not be injected without the shift. Synproxy shifts them too, and says so by the same bit.
+ */
+export function isInjectable(flow: {
+  readonly status: number;
+  readonly attributes: number;
+}): boolean {
+  return (flow.status & sequenceAdjusted) === 0 || (flow.attributes & sequenceAdjust) !== 0;
+}

@@ -1,0 +1,55 @@
+import { countBy } from '../../base/metrics.ts';
+import {
+  encodePeerMessage,
+  type PeerMessage,
+  PeerMessageKind,
+} from '../../cluster/calls/messages.ts';
+import { WriteResult } from '../data-thread/messages/peer-message.ts';
+import { packFlows } from '../flows/packed-flows.ts';
+import type { TableContext } from '../group-context.ts';
+import { quietMsMax } from './forwarding.ts';
+
+const intervalMs = 2_000;
+
+/** Lets the active node of a group know which standbys forward its flows. They send reports without flows. */
+export class Forwarders {
+  readonly members = new Set<string>();
+  readonly #context: TableContext;
+  #sentAtMs = Number.NEGATIVE_INFINITY;
+  #receivedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: TableContext) {
+    this.#context = context;
+  }
+
+  /** Whether other firewalls forward flows of this group too. */
+  get isShared(): boolean {
+    return this.#context.clock.nowMs() - this.#receivedAtMs < quietMsMax;
+  }
+
+  /** This standby forwards. @param result by which one of its flows has just lost a conflict, for the active node to count */
+  announce(result = 0): void {
+    const { state, consensus, clock, newId, group, options } = this.#context;
+    const { node, epoch } = state.group(group);
+    if (result === 0 && clock.nowMs() - this.#sentAtMs < intervalMs) return;
+    if (node === null || node === options.node) return;
+    this.#sentAtMs = clock.nowMs();
+    const report = {
+      group,
+      node: options.node,
+      kind: PeerMessageKind.report,
+      id: newId(),
+      epoch,
+      sequence: result,
+    };
+    consensus.sendDirect(node, encodePeerMessage({ ...report, operations: packFlows([]) }));
+  }
+
+  onReport({ node, sequence: result }: PeerMessage): void {
+    const { clock, counters } = this.#context;
+    this.#receivedAtMs = clock.nowMs();
+    this.members.add(node);
+    if (result > 0)
+      countBy(counters.relayConflicts, result === WriteResult.replyInUse ? 'reply' : 'original');
+  }
+}

@@ -1,0 +1,76 @@
+import type { Activity } from '../../base/ports.ts';
+import { policyOf } from '../../cluster/role/modes/policies.ts';
+import type { TableContext } from '../group-context.ts';
+
+interface Context extends TableContext {
+  readonly activity: Activity;
+  /** Whether this node is MASTER of another group, whose packets the kernel counts too. */
+  readonly isMasterBeside: (group: string) => boolean;
+  readonly forwarders: { readonly isShared: boolean };
+}
+
+/** Longer than `nf_conntrack_tcp_timeout_unacknowledged`, so that it outlasts every timeout that packets can shorten. */
+export const quietMsMax = 600_000;
+/** Hosts still send to a former MASTER for so long. */
+export const strayMs = 2_000;
+const countAgeMs = 250;
+
+/** Whether packets of a group pass this kernel although it is not the active node's. */
+export class Forwarding {
+  readonly #context: Context;
+  readonly #isAsymmetric: boolean;
+  readonly #movesVips: boolean;
+  #packets: number | undefined;
+  #countedAtMs = Number.NEGATIVE_INFINITY;
+  #packetAtMs = Number.NEGATIVE_INFINITY;
+  #strayUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.#isAsymmetric = context.options.replication?.asymmetric ?? false;
+    this.#movesVips = policyOf(context.options.vrrpMode).movesVips;
+    // Connections may have opened while the daemon was down, and be idle now.
+    if (!this.#movesVips) this.#packets = 0;
+  }
+
+  get isOn(): boolean {
+    this.check();
+    return this.#isAsymmetric || this.#context.steering() !== null || this.#hasPackets;
+  }
+
+  /** As of the last check, packets pass here whose replies may pass another firewall. */
+  get isOnAsymmetricPath(): boolean {
+    return this.#isAsymmetric && this.#hasPackets;
+  }
+
+  get #hasPackets(): boolean {
+    return this.#context.clock.nowMs() - this.#packetAtMs < quietMsMax;
+  }
+
+  /** Packets of an established flow cause no event, so the kernel's count of forwarded packets is read as well. */
+  check(): void {
+    const { kernel, clock, activity, group, isMasterBeside, forwarders } = this.#context;
+    const nowMs = clock.nowMs();
+    if (this.#movesVips && activity.mastering) {
+      this.#packets = undefined;
+      // Where standbys forward, this firewall keeps its traffic when the VIPs leave.
+      this.#packetAtMs =
+        forwarders.isShared && !this.#isAsymmetric ? nowMs : Number.NEGATIVE_INFINITY;
+      this.#strayUntilMs = nowMs + strayMs;
+    }
+    if (nowMs < this.#strayUntilMs || nowMs - this.#countedAtMs < countAgeMs) return;
+    const before = this.#packets;
+    this.#packets = isMasterBeside(group) ? undefined : kernel.forwardedPackets();
+    this.#countedAtMs = nowMs;
+    if (before !== undefined && (this.#packets ?? before) !== before) this.notePacket();
+  }
+
+  /** @returns whether it is the first for a long time */
+  notePacket(): boolean {
+    const nowMs = this.#context.clock.nowMs();
+    if (nowMs < this.#strayUntilMs) return false;
+    const isFirst = nowMs - this.#packetAtMs >= quietMsMax;
+    this.#packetAtMs = nowMs;
+    return isFirst;
+  }
+}

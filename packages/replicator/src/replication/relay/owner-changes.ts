@@ -1,0 +1,126 @@
+import {
+  type ExpectationFields,
+  ExpectationRecord,
+  type FlowFields,
+  type FlowKeyFields,
+  FlowRecord,
+  OperationKind,
+  OperationReader,
+  OperationWriter,
+} from '@raftwall/flow-table';
+import { Errno, KernelEventKind } from '../../base/ports.ts';
+import {
+  encodePeerMessage,
+  type PeerMessage,
+  PeerMessageKind,
+} from '../../cluster/calls/messages.ts';
+import { activeOf } from '../../cluster/role/state.ts';
+import type { CaptureParts } from '../capture/capture.ts';
+import { DataEvent } from '../data-thread/messages/channel.ts';
+import { Reason } from '../data-thread/planner/plan-facts.ts';
+import { sameReply } from '../flows/flow-place.ts';
+import { copyOfFlow } from '../flows/packed-flows.ts';
+
+const operationsMax = 80;
+
+/**
+ * Brings a steering owner's expectations, and the deletes of its operator, to the active node. That makes them in its own kernel and logs them.
+ * If a message is lost, the owner's next resync reports the expectation again, or restores the flow.
+ */
+export class OwnerChanges {
+  readonly #context: CaptureParts;
+  readonly #writer = new OperationWriter();
+  readonly #row = new FlowRecord();
+
+  constructor(context: CaptureParts) {
+    this.#context = context;
+  }
+
+  /** Another program has deleted a flow here. @returns whether that ends it on all firewalls */
+  reportDelete(entry: FlowFields): boolean {
+    const isReported =
+      this.#context.options.capture.foreignDeletes !== 'restore' &&
+      this.#context.steering()?.isOwner;
+    if (!isReported || this.#active === null) return false;
+    // Whole, so that the active node can tell it from the tuple's next flow.
+    this.#next().create(entry);
+    return true;
+  }
+
+  /** Whether steering sends the flow's packets through this kernel. */
+  carries(flow: FlowKeyFields): boolean {
+    const { table } = this.#context;
+    const steering = this.#context.steering();
+    if (steering === null) return false;
+    const slot = table.find(flow);
+    // A flow without a row is too new to have come from another firewall.
+    if (slot < 0) return true;
+    table.read(slot, this.#row);
+    return steering.ownerOf(this.#row)?.owner === this.#context.options.node;
+  }
+
+  /** @returns whether this kernel decides about the expectation, because it carries the flow that has it */
+  reportExpectation(kind: number, expectation: ExpectationFields): boolean {
+    if (!this.carries(expectation.master)) return false;
+    if (kind === KernelEventKind.destroy) this.#next().unexpect(expectation);
+    else this.#next().expect(expectation);
+    return true;
+  }
+
+  /** On the active node. @throws {FlowCodecError} */
+  async onMessage({ operations }: PeerMessage): Promise<void> {
+    const { kernel, dataThread, capture } = this.#context;
+    if (!capture.running) return;
+    const [deleted, writes]: [FlowFields[], Promise<void>[]] = [[], []];
+    const expect = async (isMade: boolean, it: ExpectationFields): Promise<void> => {
+      const [errno] = await dataThread.expect(isMade ? DataEvent.expected : DataEvent.unexpected, [
+        it,
+      ]);
+      if (!isMade) capture.handleExpectation(KernelEventKind.destroy, it);
+      else if (errno === Errno.none) capture.handleExpectation(KernelEventKind.new, it);
+    };
+    const reader = new OperationReader(operations);
+    while (deleted.length + writes.length < operationsMax && reader.next()) {
+      if (reader.kind >= OperationKind.expect)
+        writes.push(
+          expect(
+            reader.kind === OperationKind.expect,
+            new ExpectationRecord().copyFrom(reader.expectation),
+          ),
+        );
+      else if (this.#isLogged(reader.fields)) deleted.push(copyOfFlow(reader.fields));
+    }
+    await Promise.all([...writes, kernel.order(Reason.delete, deleted)]);
+    for (const flow of deleted) capture.deleted(flow);
+    capture.flush();
+  }
+
+  get #active(): string | null {
+    const active = activeOf(this.#context.state.group(this.#context.group));
+    return active === this.#context.options.node ? null : active;
+  }
+
+  #isLogged(flow: FlowFields): boolean {
+    const { table } = this.#context;
+    const slot = table.find(flow);
+    if (slot >= 0) table.read(slot, this.#row);
+    return slot >= 0 && sameReply(this.#row, flow);
+  }
+
+  #next(): OperationWriter {
+    if (this.#writer.count >= operationsMax) this.#send();
+    if (this.#writer.count === 0) queueMicrotask(() => this.#send());
+    return this.#writer;
+  }
+
+  #send(): void {
+    const { consensus, group, options } = this.#context;
+    const header = { kind: PeerMessageKind.ownerChanges, id: '', group, node: options.node };
+    if (this.#active !== null && this.#writer.count > 0)
+      consensus.sendDirect(
+        this.#active,
+        encodePeerMessage({ ...header, operations: this.#writer.finish() }),
+      );
+    this.#writer.reset();
+  }
+}

@@ -1,0 +1,105 @@
+import {
+  FlowAttribute,
+  type FlowFields,
+  FlowKeyProbe,
+  type FlowRecord,
+} from '@raftwall/flow-table';
+import { Packr } from 'msgpackr';
+import { CommandFormatError } from '../../base/errors.ts';
+import { unpackArray } from '../../cluster/log/field-reader.ts';
+import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
+
+/**
+ * How one side differs from the other: it lacks a flow, has one too many, or has it otherwise. The numbers are durable.
+ */
+export const DifferenceKind = { missing: 1, extra: 2, different: 3 } as const;
+
+export type DifferenceKind = (typeof DifferenceKind)[keyof typeof DifferenceKind];
+
+/** What may differ in a flow. */
+export const DifferingPart = { ...FlowAttribute, expectation: 1 << 16 } as const;
+
+/** One flow in which two sides differ. */
+export interface Difference {
+  readonly kind: DifferenceKind;
+  /** `DifferingPart` bits that differ; 0 unless `different`. */
+  readonly attributes: number;
+  /** As the compared side has it; as the other has it if `missing`. */
+  readonly flow: FlowRecord;
+  /** The key of the flow's expectation that differs. It is not encoded. */
+  readonly expectation?: string | undefined;
+}
+
+const packr = new Packr({ useRecords: false });
+
+/** Differences of one side: all are counted, the first so many are named. */
+export class DifferenceList {
+  readonly #namedMax: number;
+  readonly named: Difference[] = [];
+  missing = 0;
+  extra = 0;
+  different = 0;
+
+  constructor(namedMax: number) {
+    this.#namedMax = namedMax;
+  }
+
+  get count(): number {
+    return this.missing + this.extra + this.different;
+  }
+
+  add(kind: DifferenceKind, flow: FlowFields, attributes = 0, expectation?: string): void {
+    if (kind === DifferenceKind.missing) this.missing += 1;
+    else if (kind === DifferenceKind.extra) this.extra += 1;
+    else this.different += 1;
+    if (this.named.length >= this.#namedMax) return;
+    this.named.push({ kind, attributes, flow: copyOfFlow(flow), expectation });
+  }
+
+  addExpectation(master: FlowFields, key: string): void {
+    this.add(DifferenceKind.different, master, DifferingPart.expectation, key);
+  }
+
+  addAll(other: DifferenceList): void {
+    this.missing += other.missing;
+    this.extra += other.extra;
+    this.different += other.different;
+    this.named.push(...other.named.slice(0, this.#namedMax - this.named.length));
+  }
+
+  /** Those of flows that differed in `earlier` too. All of them, if either list lacks names. */
+  lasting(earlier: DifferenceList, namedMax: number): DifferenceList {
+    const lasting = new DifferenceList(namedMax);
+    if (this.named.length < this.count || earlier.named.length < earlier.count) {
+      lasting.addAll(this);
+      return lasting;
+    }
+    const probe = new FlowKeyProbe();
+    const nameOf = (it: Difference): string => it.expectation ?? probe.set(it.flow).text();
+    const names = new Set(earlier.named.map(nameOf));
+    for (const it of this.named) {
+      if (names.has(nameOf(it))) lasting.add(it.kind, it.flow, it.attributes);
+    }
+    return lasting;
+  }
+
+  /** The named ones, less than 256 bytes each, for `decodeDifferences`. */
+  encode(): Uint8Array {
+    const kinds = this.named.map(({ kind }) => kind);
+    const attributes = this.named.map((it) => it.attributes);
+    return packr.pack([kinds, attributes, packFlows(this.named.map(({ flow }) => flow))]);
+  }
+}
+
+/** @throws {CommandFormatError | FlowCodecError} If the bytes are no such list. */
+export function decodeDifferences(bytes: Uint8Array): readonly Difference[] {
+  if (bytes.length === 0) return [];
+  const [kinds, attributes, flows] = unpackArray(bytes);
+  if (!Array.isArray(kinds) || !Array.isArray(attributes) || !(flows instanceof Uint8Array))
+    throw new CommandFormatError('not a list of differences');
+  return unpackFlows(flows).map((flow, at) => {
+    const kind = Object.values(DifferenceKind).find((known) => known === kinds[at]);
+    if (kind === undefined) throw new CommandFormatError('unknown kind of difference');
+    return { kind, attributes: Number(attributes[at]) & 0x1ffff, flow };
+  });
+}

@@ -1,0 +1,180 @@
+import {
+  type ExpectationFields,
+  ExpectationRecord,
+  expectationKey,
+  FlowAttribute,
+  type FlowKeyFields,
+  FlowRecord,
+} from '@raftwall/flow-table';
+import { KernelEventKind } from '../../base/ports.ts';
+import type { CaptureParts } from '../capture/capture.ts';
+import {
+  type ExpectationDifference,
+  expectationDifference,
+  isInactive,
+  mayHaveExpired,
+} from '../flows/expectation-difference.ts';
+import type { OwnerChanges } from '../relay/owner-changes.ts';
+import type { DifferenceList } from './difference-list.ts';
+import { ExpectationPoll } from './expectation-poll.ts';
+
+type Context = CaptureParts & { readonly ownerChanges: OwnerChanges };
+
+/** Events that are remembered for one dump. The next comparison corrects what the others have outdated. */
+const touchedMax = 65_536;
+
+/** One expectation that differs. A side that lacks it has the other side's record. */
+interface Finding {
+  readonly difference: ExpectationDifference;
+  readonly row: ExpectationRecord;
+  readonly entry: ExpectationRecord;
+}
+
+/**
+ * Compares the expectations of the kernel with those of the table and repairs the side that is not authoritative. One that has a commit or
+ * an event during the dump is left out.
+ */
+export class ExpectationComparison {
+  readonly poll: ExpectationPoll;
+  readonly #context: Context;
+  readonly #flow = new FlowRecord();
+  /** When each row's timeout began to run. For a row of a checkpoint, that is its first comparison. */
+  readonly #loggedAtMs = new WeakMap<ExpectationFields, number>();
+  /** For each running dump, the keys that have had an event. */
+  readonly #dumps = new Set<Set<string>>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.poll = new ExpectationPoll(context, () => this.#reportUnlogged());
+  }
+
+  /** @param row the table's own record */
+  onLogged(row: ExpectationFields): void {
+    this.#loggedAtMs.set(row, this.#context.clock.nowMs());
+    if (this.#isAwaited(row)) this.poll.request();
+  }
+
+  /** A flow's create clears its expectations in the table. It comes at the first reply, so the request may have made some. */
+  onFlowCreated(slot: number): void {
+    const { table } = this.#context;
+    if ((table.attributes(slot) & FlowAttribute.helper) === 0) return;
+    table.readKey(slot, this.#flow);
+    if (this.#carries(this.#flow)) this.poll.request();
+  }
+
+  noteEvent(expectation: ExpectationFields): void {
+    for (const keys of this.#dumps)
+      if (keys.size < touchedMax) keys.add(expectationKey(expectation));
+  }
+
+  /** @param truth of the round that this comparison belongs to; nothing is repaired if it has changed meanwhile. */
+  async run(truth: 'kernel' | 'table'): Promise<void> {
+    const { applier, capture } = this.#context;
+    const findings = await this.#compare();
+    if (applier.truth !== truth) return;
+    for (const finding of findings) {
+      if (truth === 'kernel') this.#report(finding);
+      else this.#repairKernel(finding);
+    }
+    if (truth === 'kernel') capture.flush();
+    if (this.#hasAwaited) this.poll.request();
+  }
+
+  /** Adds each expectation that differs to the list, as a difference of its master. */
+  async inspect(list: DifferenceList): Promise<void> {
+    const { truth } = this.#context.applier;
+    if (truth === null) return;
+    for (const { difference, row } of await this.#compare()) {
+      // Helpers change timeouts without an event, and the next resync reports that.
+      if (difference === 'longer' || (difference === 'shorter' && truth === 'kernel')) continue;
+      if (difference === 'missing' && mayHaveExpired(row)) continue;
+      if (this.#ownerOf(row.master) === 'own') list.addExpectation(this.#flow, expectationKey(row));
+    }
+  }
+
+  async #compare(isWanted = (_row?: ExpectationFields): boolean => true): Promise<Finding[]> {
+    const before = this.#rows();
+    const entries = new Map<string, ExpectationRecord>();
+    const touched = new Set<string>();
+    this.#dumps.add(touched);
+    await this.#context.kernel
+      .dumpExpectations((it) => {
+        const key = expectationKey(it);
+        if (isWanted(before.get(key))) entries.set(key, new ExpectationRecord().copyFrom(it));
+      })
+      .finally(() => this.#dumps.delete(touched));
+    const rows = this.#rows();
+    return [...new Set([...rows.keys(), ...entries.keys()])].flatMap((key) => {
+      const [logged, entry] = [rows.get(key), entries.get(key)];
+      if (logged !== before.get(key) || touched.has(key) || !isWanted(logged)) return [];
+      const row = logged && this.#aged(logged);
+      const either = (row ?? entry)!;
+      const owner = this.#ownerOf(either.master);
+      if (owner === 'other' || (owner === null && row === undefined)) return [];
+      const difference = expectationDifference(row, entry);
+      return difference === null ? [] : { difference, row: either, entry: entry ?? either };
+    });
+  }
+
+  async #reportUnlogged(): Promise<boolean> {
+    const { capture } = this.#context;
+    const findings = await this.#compare((row) => row === undefined || isInactive(row));
+    for (const finding of findings) if (finding.difference !== 'missing') this.#report(finding);
+    if (capture.running) capture.flush();
+    return this.#hasAwaited;
+  }
+
+  #report({ difference, entry }: Finding): void {
+    const { capture, ownerChanges } = this.#context;
+    const kind = difference === 'missing' ? KernelEventKind.destroy : KernelEventKind.new;
+    if (capture.running) capture.handleExpectation(kind, entry);
+    else ownerChanges.reportExpectation(kind, entry);
+  }
+
+  #repairKernel({ difference, row, entry }: Finding): void {
+    const { applier, mayClean, ownerChanges } = this.#context;
+    const mayBeNewer = difference !== 'missing' && difference !== 'shorter';
+    if (mayBeNewer && ownerChanges.reportExpectation(KernelEventKind.new, entry)) return;
+    if (difference === 'different' || (difference === 'extra' && mayClean()))
+      applier.expectationChanged(entry, 'gone');
+    if (difference !== 'extra' && row.timeoutSeconds > 0)
+      applier.expectationChanged(row, 'expected');
+  }
+
+  get #hasAwaited(): boolean {
+    return [...this.#context.state.expectations.values()].some((it) => this.#isAwaited(it));
+  }
+
+  /** Whether a packet through this kernel may activate the row's expectation. */
+  #isAwaited(row: ExpectationFields): boolean {
+    return isInactive(row) && this.#ownerOf(row.master) === 'own' && this.#carries(row.master);
+  }
+
+  #carries(flow: FlowKeyFields): boolean {
+    const { capture, ownerChanges } = this.#context;
+    return capture.running || ownerChanges.carries(flow);
+  }
+
+  #rows(): ReadonlyMap<string, ExpectationRecord> {
+    const { expectations } = this.#context.state;
+    return new Map(Array.from(expectations.values(), (it) => [expectationKey(it), it]));
+  }
+
+  /** A copy with the time that remains now. */
+  #aged(row: ExpectationRecord): ExpectationRecord {
+    const nowMs = this.#context.clock.nowMs();
+    if (!this.#loggedAtMs.has(row)) this.#loggedAtMs.set(row, nowMs);
+    const ageSeconds = Math.floor((nowMs - this.#loggedAtMs.get(row)!) / 1_000);
+    const timeoutSeconds = Math.max(0, row.timeoutSeconds - ageSeconds);
+    return Object.assign(new ExpectationRecord().copyFrom(row), { timeoutSeconds });
+  }
+
+  /** The group of the flow that expects, which is then in `#flow`; null if the table lacks it. */
+  #ownerOf(master: FlowKeyFields): 'own' | 'other' | null {
+    const { table, selectors, group } = this.#context;
+    const slot = table.find(master);
+    if (slot < 0) return null;
+    table.read(slot, this.#flow);
+    return selectors.isIn(group, this.#flow) ? 'own' : 'other';
+  }
+}

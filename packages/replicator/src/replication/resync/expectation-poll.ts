@@ -1,0 +1,65 @@
+import { Alarm } from '../../base/tasks.ts';
+import type { NodeContext } from '../../cluster/log/node-context.ts';
+
+const pauseMsMin = 20;
+const pauseMsMax = 1_000;
+/** A pause is so many times the last poll's duration, and this fraction of the time since the last request. */
+const pauseFactor = 10;
+
+/**
+ * Paces the dumps that find what no event reports. A SIP REGISTER makes an inactive expectation, and the registrar's answer silently
+ * activates it. So a requested poll is repeated while an answer is outstanding.
+ */
+export class ExpectationPoll {
+  readonly #dependencies: Pick<NodeContext, 'clock' | 'logger'>;
+  readonly #poll: () => Promise<boolean>;
+  readonly #alarm: Alarm;
+  #requestedAtMs = 0;
+  #pauseMs = pauseMsMin;
+  #isDue = false;
+  #running: Promise<void> | null = null;
+
+  /** @param poll resolves with whether an expectation is still inactive */
+  constructor(dependencies: Pick<NodeContext, 'clock' | 'logger'>, poll: () => Promise<boolean>) {
+    this.#dependencies = dependencies;
+    this.#poll = poll;
+    this.#alarm = new Alarm(dependencies.clock, () => void this.#start());
+  }
+
+  request(): void {
+    this.#requestedAtMs = this.#dependencies.clock.nowMs();
+    this.#isDue = true;
+    if (this.#running === null) this.#alarm.set(this.#requestedAtMs + this.#pauseMs);
+  }
+
+  /** Resolves when the activations so far are reported. */
+  async flush(): Promise<void> {
+    await this.#running;
+    await this.#start();
+  }
+
+  stop(): void {
+    this.#alarm.stop();
+  }
+
+  #start(): Promise<void> | null {
+    if (this.#isDue) this.#running ??= this.#run();
+    return this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { clock, logger } = this.#dependencies;
+    const startMs = clock.nowMs();
+    this.#isDue = false;
+    const isWaiting = await this.#poll().catch((error) => {
+      logger.warn({ err: error }, 'Could not read the expectations; the next resync tries again');
+      return false;
+    });
+    const nowMs = clock.nowMs();
+    this.#running = null;
+    this.#isDue ||= isWaiting;
+    this.#pauseMs = Math.min(pauseMsMax, pauseMsMin + pauseFactor * (nowMs - startMs));
+    const backOffMs = Math.min(pauseMsMax, (nowMs - this.#requestedAtMs) / pauseFactor);
+    if (this.#isDue) this.#alarm.set(nowMs + Math.max(this.#pauseMs, backOffMs));
+  }
+}

@@ -1,0 +1,150 @@
+import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { TimeSlice } from '../../base/time-slice.ts';
+import type { CaptureParts } from '../capture/capture.ts';
+import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import type { Reconciler } from './reconciler.ts';
+
+type Context = CaptureParts & { readonly reconciler: Reconciler };
+
+/** Of one turn of the loop: heartbeats and timers wait meanwhile. */
+const sliceMs = 5;
+
+/** Rule K8: a kernel gets the rows that it has not had before it becomes authoritative. That begins its tenure. */
+export class Promotion {
+  readonly #context: Context;
+  readonly #flow = new FlowRecord();
+  #isFilling = false;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** A snapshot is about to replace the table. The log has deleted the rows that it lacks, so they have to leave the kernel too. */
+  forgetTable(onRemoved: (row: FlowFields) => void): Promise<void> {
+    this.forget();
+    return this.#visitRows((slot) => {
+      this.#context.table.read(slot, this.#flow);
+      onRemoved(this.#flow);
+    });
+  }
+
+  /** The traffic has left. This kernel's TCP windows go stale, and it would take the packets for INVALID when they return. */
+  onDemoted(): Promise<void> {
+    const { table, applier } = this.#context;
+    return this.#visitRows((slot) => {
+      const checksWindows = table.localFlags(slot) & SlotFlag.checksWindows;
+      if (!checksWindows || applier.mode === 'active' || !this.#context.isOwnRow(slot)) return;
+      changeFlags(table, slot, 0, SlotFlag.checksWindows);
+      applier.note('movedAway', slot);
+    });
+  }
+
+  /** The flags no longer show what the kernel has. */
+  forget(): void {
+    this.#context.reconciler.flags = 'stale';
+  }
+
+  /** This node owns the epoch, and is about to capture. */
+  async run(): Promise<void> {
+    const { applier, tenure } = this.#context;
+    const isSameMode = applier.watchMode();
+    const index = this.#context.appliedIndex();
+    await this.#fill(true, applier.isBehind && !tenure.isUnrivaled);
+    if (isSameMode()) this.#advance(index);
+  }
+
+  /**
+   * A MASTER that cannot become active still needs the flows that its kernel lacks. Call it only after a heartbeat of another active node:
+   * a flow that no kernel has must not return.
+   */
+  async fill(): Promise<void> {
+    const { applier, tenure, logger, appliedIndex, replayedUntil, isMaster } = this.#context;
+    const isFilled = !applier.isBehind && (tenure.isRunning || !isMaster());
+    const isDue = applier.mode === 'addOnly' && !isFilled && !this.#isFilling;
+    if (!isDue || appliedIndex() < replayedUntil()) return;
+    const isSameMode = applier.watchMode();
+    this.#isFilling = true;
+    try {
+      await this.#fill(false, applier.isBehind);
+      if (isSameMode()) applier.confirmInSync();
+    } catch (error) {
+      logger.warn({ err: error }, 'this kernel lacks flows; it is tried again');
+    }
+    this.#isFilling = false;
+  }
+
+  /** Keeps the tenure in step with the kernel. Call it after each step of the role. */
+  check(): void {
+    const { applier, capture, tenure, hasGap, isMaster } = this.#context;
+    if (applier.mode === 'standby') tenure.end();
+    else if (applier.mode === 'addOnly') this.#advance(applier.kernelIndex);
+    else if (applier.mode === 'active' && !hasGap() && !capture.destroys.lostAddresses.hasVip) {
+      // A split brain is over, and the resync has settled its differences. So a tenure without a rival begins.
+      if (tenure.isOwnEpoch && !tenure.isUnrivaled && isMaster()) tenure.end();
+      // Or one of several VIPs has gone, and the traffic has stayed.
+      if (!tenure.isRunning && isMaster()) tenure.prepare(true)();
+      // The kernel's own batches are covered anyway, so the index needs no write for each.
+      if (!tenure.covers(tenure.record?.sinceIndex ?? 0)) this.#advance(applier.kernelIndex);
+    }
+  }
+
+  /** A row that was refused for lack of capacity holds the index back. */
+  #advance(index: number): void {
+    const { room, tenure } = this.#context;
+    if (room.refused === 0) tenure.advance(index);
+  }
+
+  async #fill(ownsEpoch: boolean, needsExpectations: boolean): Promise<void> {
+    const { applier, reconciler, tenure } = this.#context;
+    const isSameMode = applier.watchMode();
+    const beginTenure = tenure.prepare(ownsEpoch);
+    // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
+    if (reconciler.flags !== 'current')
+      await this.#visitRows((slot) => this.#restoreCutShort(slot));
+    await this.#compare();
+    await this.#visitRows((slot) => this.#prepare(slot));
+    await applier.drained();
+    if (needsExpectations) await this.#prepareExpectations();
+    if (isSameMode()) beginTenure();
+  }
+
+  async #compare(): Promise<void> {
+    const { reconciler } = this.#context;
+    if (reconciler.flags === 'current') return;
+    await reconciler.run('promotion', 'inspect');
+    reconciler.flags = 'current';
+  }
+
+  #visitRows(visit: (slot: number) => void): Promise<void> {
+    const { table, clock } = this.#context;
+    return new TimeSlice(sliceMs, clock).walk(table, visit);
+  }
+
+  /** Behind the flows that expect (rule K11). What the kernel has already it refuses. */
+  async #prepareExpectations(): Promise<void> {
+    const { state, table, applier } = this.#context;
+    for (const expectation of state.expectations.values()) {
+      const master = table.find(expectation.master);
+      if (master >= 0 && this.#context.isOwnRow(master))
+        applier.expectationChanged(expectation, 'expected');
+    }
+    await applier.drained();
+  }
+
+  #prepare(slot: number): void {
+    const { table, applier } = this.#context;
+    if (this.#restoreCutShort(slot)) return;
+    const hasEntered = table.localFlags(slot) & (SlotFlag.inKernel | SlotFlag.destroyedHere);
+    if (!hasEntered && this.#context.isOwnRow(slot)) applier.enqueue(slot);
+  }
+
+  /** @returns whether the kernel has destroyed the flow with an address; it is then queued */
+  #restoreCutShort(slot: number): boolean {
+    const { table, applier } = this.#context;
+    const flags = table.localFlags(slot);
+    if ((flags & SlotFlag.cutShort) === 0 || !this.#context.isOwnRow(slot)) return false;
+    table.setLocalFlags(slot, flags & ~(SlotFlag.cutShort | SlotFlag.inKernel));
+    applier.enqueue(slot);
+    return true;
+  }
+}

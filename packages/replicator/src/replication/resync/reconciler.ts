@@ -1,0 +1,275 @@
+import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
+import type { ProxySockets } from '../../base/ports.ts';
+import { readEvents, type Turns } from '../../base/tasks.ts';
+import { TimeSlice } from '../../base/time-slice.ts';
+import type { CaptureParts } from '../capture/capture.ts';
+import type { Role } from '../data-thread/planner/plan-facts.ts';
+import { KeyMemory } from '../flows/key-memory.ts';
+import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { Forwarders } from '../relay/forwarders.ts';
+import { UnseenPackets } from '../relay/unseen-packets.ts';
+import { ActiveScan, type Extensions } from './active-scan.ts';
+import { DeadlineMemory } from './deadline-memory.ts';
+import type { DifferenceList } from './difference-list.ts';
+import type { ExpectationComparison } from './expectation-comparison.ts';
+import { FullPace } from './full-pace.ts';
+import { Inspection } from './inspection.ts';
+import { type ResyncCounts, reportResync } from './resync-report.ts';
+import type { DumpObserver, Scan, Truth } from './scan.ts';
+import { Spreading } from './spreading.ts';
+import { StandbyScan } from './standby-scan.ts';
+import { UnansweredFlows } from './unanswered-flows.ts';
+
+export interface ReconcileResult extends ResyncCounts {
+  readonly truth: Truth;
+  /** Whether the next round has something to mend already. */
+  readonly isUnfinished: boolean;
+  /** Whether entries that the table lacks wait for the time when they may go. */
+  readonly isUnclean: boolean;
+  /** Of an inspection: the differences, the first of them by name. */
+  readonly found?: DifferenceList;
+}
+
+interface Context extends CaptureParts {
+  /** The scans of all traffic groups run one at a time, because they mark the same rows. */
+  readonly rounds: Turns;
+  readonly expectations: ExpectationComparison;
+  readonly forwarders: Forwarders;
+  readonly proxySockets?: ProxySockets;
+  /** Called when a scan begins. */
+  readonly observe: (truth: Truth) => DumpObserver;
+}
+
+/** `repair` and `partial` are resyncs. The others are an `Inspection`. */
+export type Purpose = 'repair' | 'partial' | 'inspect' | 'endExtensions';
+
+/** Flows that may change while a round runs before it is called off: the next one is due soon. */
+const touchedMax = 1_000_000;
+const countPollMs = 700;
+
+/** Compares kernel and table, one round after the other. */
+export class Reconciler {
+  /** How often events were lost. The start counts. */
+  losses = 1;
+  /** As in `GroupSettings`. Until a resync has ended, the kernel may have flows that nothing else knows. */
+  resyncedLosses = 0;
+  wasMaster = false;
+  /** A scan has shown which rows the kernel has. `stale`: their flags were forgotten since it began. */
+  flags: 'stale' | 'scanning' | 'current' = 'stale';
+  last: ReconcileResult | null = null;
+  /** As in the `Scan` of the last resync. */
+  hasCopiesLeft = false;
+  /** Of the running scan, until its repairs are done. */
+  progress: (Scan['progress'] & { readonly reason: string }) | null = null;
+  /** When the last resync would have ended without its rests. */
+  endedAtMs = 0;
+  readonly pace: FullPace;
+  readonly #context: Context;
+  readonly #probe = new FlowKeyProbe();
+  readonly #deadlines: DeadlineMemory;
+  readonly #closedDeadlines: DeadlineMemory;
+  readonly #unanswered = new UnansweredFlows();
+  readonly #touched = new KeyMemory(touchedMax);
+  /** Rounds that wait for the one that runs, at most one of each purpose. */
+  readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
+  /** The next round is only wanted by the schedule, so it may take its time. */
+  #isPeriodic = false;
+  /** Those that no round has ended. */
+  #extensions: Extensions = 'all';
+  /** `Applier.enqueued` at the start of the last round. */
+  #enqueued = 0;
+  #hasEvents = false;
+  /** The kernel's count at the start of the last resync, if that found no flow near its deadline. */
+  #restingCount: number | null = null;
+  #countedAtMs = 0;
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.#deadlines = new DeadlineMemory(context.options.reconciler.deadlinesRemembered);
+    this.#closedDeadlines = new DeadlineMemory(context.options.reconciler.deadlinesRemembered);
+    this.pace = new FullPace(context);
+  }
+
+  /** Where packets pass several kernels, only a dump shows which connections each one carries. */
+  get needsDump(): boolean {
+    const { applier, forwarders, isForwarding, hasGap } = this.#context;
+    if (this.pace.isDue || this.last?.isUnfinished || this.losses !== this.resyncedLosses)
+      return true;
+    if (applier.mode === 'active' && !this.#unanswered.isComplete) return true;
+    if (applier.mode === 'active')
+      return this.#extensions !== 'none' || forwarders.isShared || hasGap();
+    return applier.isBehind || applier.ends.hasLeftovers || isForwarding();
+  }
+
+  /** Whether another resync of the active node would find nothing: no event came, and no timeout has to be watched. */
+  get isAtRest(): boolean {
+    if (this.#hasEvents || this.#restingCount === null) return false;
+    const { clock, kernel } = this.#context;
+    if (clock.nowMs() - this.#countedAtMs < countPollMs) return true;
+    // Entries may have been told to emit no events.
+    if (this.#restingCount !== kernel.count()) return false;
+    this.#countedAtMs = clock.nowMs();
+    return true;
+  }
+
+  /** A snapshot hides which flows were closed or deleted while raftwalld was down. So no entry of that time is handed over. */
+  forgoHandOver(): void {
+    if (this.resyncedLosses > 0) return;
+    this.resyncedLosses = 1;
+    this.wasMaster = false;
+    this.#context.publish();
+  }
+
+  /** The kernel has made an entry. */
+  noteNew(entry: FlowFields): void {
+    if (this.#context.applier.mode === 'active') this.#unanswered.note(entry);
+  }
+
+  /** An event came for this flow while a dump runs: what the dump says of it may be older. */
+  noteEvent(flow: FlowFields): void {
+    this.#hasEvents = true;
+    if (isClosedTcp(flow) && flow.timeoutSeconds > 0)
+      this.#closedDeadlines.note(
+        this.#probe.set(flow),
+        this.#context.clock.nowMs(),
+        flow.timeoutSeconds,
+      );
+    if (this.progress !== null && !this.#touched.isFull)
+      this.#touched.remember(this.#probe.set(flow));
+  }
+
+  /**
+   * Runs one round behind the one that runs; whoever asks before it has begun shares it.
+   *
+   * @returns what it found, or null if neither side may be repaired now.
+   */
+  run(reason: string, purpose: Purpose, isPeriodic = false): Promise<ReconcileResult | null> {
+    this.#isPeriodic = isPeriodic && this.#waiting.size === 0;
+    const waiting = this.#waiting.get(purpose);
+    if (waiting !== undefined) return waiting;
+    const round = this.#context.rounds.take(async () => {
+      this.#waiting.delete(purpose);
+      const truth =
+        purpose === 'repair' || purpose === 'partial' ? this.#context.applier.truth : 'none';
+      return truth === null ? null : await this.#round(reason, truth, purpose);
+    });
+    this.#waiting.set(purpose, round);
+    return round;
+  }
+
+  async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
+    const { clock, kernel, applier, room, dataThread, observe, publish, dispatch } = this.#context;
+    const { capture, proxySockets } = this.#context;
+    const [startMs, losses, refused] = [clock.nowMs(), this.losses, room.refused];
+    applier.timeouts.ofKernel = kernel.timeouts();
+    if (truth === 'table' || applier.enqueued !== this.#enqueued) this.#extensions = 'all';
+    this.#enqueued = applier.enqueued;
+    const isSameMode = applier.watchMode();
+    const isOver = (): boolean => this.#touched.isFull || (truth !== 'none' && !isSameMode());
+    const isPartial = purpose === 'partial';
+    const spreading = new Spreading(clock, () => this.#mayRest && !isOver());
+    const [scan, observer] = [
+      this.#makeScan(truth, purpose, isOver, spreading),
+      isPartial ? null : observe(truth),
+    ];
+    if (purpose === 'repair') this.pace.begin();
+    this.progress = Object.assign(scan.progress, { reason });
+    if (truth !== 'none') {
+      [this.#hasEvents, this.#restingCount] = [false, null];
+      if (this.flags === 'stale' && !isPartial) this.flags = 'scanning';
+    }
+    try {
+      publish();
+      if (applier.mode !== 'active') dataThread.watch(true);
+      if (observer !== null && capture.running && proxySockets) await proxySockets.refresh();
+      // The data thread may have closed or young connections to report.
+      await readEvents(kernel, clock);
+      // A row that is being written would look like a difference.
+      await applier.drained();
+      await scan.run(observer);
+      const durationMs = clock.nowMs() - startMs - spreading.restedMs;
+      await scan.finishRepairs();
+      const { counts, isUnfinished, isUnclean } = scan;
+      const result = { reason, truth, ...counts, isUnfinished, isUnclean, durationMs };
+      if (truth === 'none') return { ...result, found: (scan as Inspection).found };
+      this.last = result;
+      this.hasCopiesLeft = scan.hasCopiesLeft;
+      reportResync(this.#context, result);
+      // A flow that is created again has lost its expectations.
+      await this.#context.expectations.run(truth);
+      await applier.drained();
+      if (truth === 'kernel' && !isOver() && scan.extras + scan.nearRows === 0)
+        this.#restingCount = scan.progress.entriesExpected;
+      if (isPartial) return result;
+      if (room.refused === refused) room.refused = 0;
+      if (!isOver()) this.#confirm(scan, truth, losses);
+      return result;
+    } finally {
+      this.progress = null;
+      this.#touched.clear();
+      dataThread.watch(false);
+      if (truth !== 'none') this.endedAtMs = clock.nowMs() - spreading.restedMs;
+      dispatch({ kind: 'poll' });
+    }
+  }
+
+  /** Nothing waits for the running round, and no difference is known. */
+  get #mayRest(): boolean {
+    const { rounds, applier, hasGap } = this.#context;
+    if (!this.#isPeriodic || rounds.waiting > 0 || this.last?.isUnfinished) return false;
+    return this.losses === this.resyncedLosses && !applier.isBehind && !hasGap();
+  }
+
+  /** A whole resync is done, in one role. The flows that only this kernel had are on their way to the log. */
+  #confirm(scan: Scan, truth: Truth, losses: number): void {
+    const { applier, publish } = this.#context;
+    if (this.flags === 'scanning') this.flags = 'current';
+    if (truth === 'table') applier.confirmInSync();
+    else this.#extensions = this.#extensions === 'all' ? 'rest' : 'none';
+    this.pace.plan(scan, truth);
+    if (truth === 'table' && applier.ends.hasLeftovers) return;
+    this.resyncedLosses = losses;
+    this.wasMaster &&= applier.mode !== 'standby';
+    publish();
+  }
+
+  #makeScan(truth: Truth, purpose: Purpose, isOver: () => boolean, { rest }: Spreading): Scan {
+    const { clock, applier, capture, forwarders, options, isForwarding } = this.#context;
+    const slice = new TimeSlice(options.reconciler.sliceMs, clock, rest);
+    const isShared = capture.running ? forwarders.isShared : isForwarding();
+    const shared = {
+      ...this.#context,
+      touched: this.#touched,
+      slice,
+      isOver,
+      isShared,
+      isPartial: purpose === 'partial',
+    };
+    if (truth === 'none')
+      return new Inspection({ ...shared, endsExtensions: purpose === 'endExtensions' });
+    if (truth === 'kernel') {
+      const unseen = isShared ? new UnseenPackets(shared, forwarders) : null;
+      return new ActiveScan({
+        ...shared,
+        unseen,
+        deadlines: this.#deadlines,
+        closedDeadlines: this.#closedDeadlines,
+        extensions: this.#extensions,
+        unanswered: this.#unanswered,
+      });
+    }
+    const role: Role = {
+      mode: 'standby',
+      epoch: 0,
+      forwards: isShared,
+      wasMaster: this.wasMaster,
+      timeouts: applier.timeouts,
+      isSteered: false,
+      uptimeMs: Infinity,
+      events: this.losses === this.resyncedLosses ? 'complete' : 'lost',
+      isReplicated: () => true,
+      isAdmitted: (flow) => capture.admission.isAdmitted(flow),
+    };
+    return new StandbyScan({ ...shared, role });
+  }
+}

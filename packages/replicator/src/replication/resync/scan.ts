@@ -1,0 +1,254 @@
+import {
+  FlowAttribute,
+  FlowDigest,
+  type FlowFields,
+  FlowKeyProbe,
+  FlowRecord,
+} from '@raftwall/flow-table';
+import { Protocol, TcpState } from '@raftwall/netlink/constants';
+import type { KernelEntryCursor, PageReader } from '../../base/ports.ts';
+import { readEvents } from '../../base/tasks.ts';
+import type { TimeSlice } from '../../base/time-slice.ts';
+import type { CaptureParts } from '../capture/capture.ts';
+import { sameKey } from '../flows/flow-place.ts';
+import type { KeyMemory } from '../flows/key-memory.ts';
+import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { isOffloaded } from '../flows/offload.ts';
+import { checksWindows } from '../flows/tcp-tracking.ts';
+import { FlowKeyList } from './flow-key-list.ts';
+
+/** The authoritative side: the active node's `kernel`, a standby's `table`, or `none` if differences are only noted. */
+export type Truth = 'kernel' | 'table' | 'none';
+
+/** Sees every entry of a scan's dump. */
+export interface DumpObserver {
+  /** @param isInTable Whether the flow is of the scan's group, passes the filter, and has a row. */
+  onEntry(entry: FlowFields, isInTable: boolean): void;
+  /** Called only if the scan has seen the whole kernel. */
+  onEnd(): void;
+}
+
+export interface ScanContext extends CaptureParts {
+  /** The flows that have had an event since the scan began. */
+  readonly touched: KeyMemory;
+  readonly slice: TimeSlice;
+  /** Whether the role has changed, or too many flows have. The scan then proves nothing. */
+  readonly isOver: () => boolean;
+  /** Packets pass both this kernel and another. */
+  readonly isShared: boolean;
+  /** Instead of a dump, it looks up the rows that are near their deadline, or that the kernel may lack. */
+  readonly isPartial: boolean;
+}
+
+const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, cutShort, queued } = SlotFlag;
+/** A row with more time left can wait for the next full scan. */
+const nearSeconds = 1_200;
+
+/**
+ * One walk through a dump of the kernel, and then through the table. A subclass decides what each finding means. A dump takes time, so it is
+ * *outdated* for a flow that has had a commit or an event meanwhile.
+ */
+export abstract class Scan<Context extends ScanContext = ScanContext> {
+  /** The flows that were missing, different and extra on the side that is repaired. */
+  readonly counts = { created: 0, updated: 0, deleted: 0 };
+  readonly progress = { entries: 0, entriesExpected: 0, rows: 0, rowsExpected: 0 };
+  /** The entries without a row, and the rows near their deadline. Packets renew those without an event. */
+  extras = 0;
+  nearRows = 0;
+  /** The least time that the entry of any other row has left. */
+  farSeconds = Infinity;
+  /** Packets can change more than the timeout of some entry, without an event. */
+  hasSilentFlows = false;
+  /** `isUnfinished`: repairs remain. `isUnclean`: there are extra entries that may not be deleted yet. */
+  isUnfinished = false;
+  isUnclean = false;
+  /** Some of those are copies that no packet has used. */
+  hasCopiesLeft = false;
+  protected readonly context: Context;
+  protected readonly row = new FlowRecord();
+  protected readonly key = new FlowKeyProbe();
+  /** Of the row in `onPair`, before the scan came to it. */
+  protected flagsBefore = 0;
+  /** Of the entries that have a row. null once a difference is known, which saves hashing the rest. */
+  protected digest: FlowDigest | null = new FlowDigest();
+  /** The keys of flows without a row that a partial scan checks too. */
+  protected readonly watched: FlowKeyList | null = null;
+  readonly #startIndex: number;
+
+  constructor(context: Context) {
+    this.context = context;
+    this.progress.entriesExpected = context.kernel.count();
+    this.progress.rowsExpected = context.table.size;
+    this.#startIndex = context.appliedIndex();
+  }
+
+  async run(observer: DumpObserver | null): Promise<void> {
+    const { kernel, table, slice, isOver } = this.context;
+    if (this.context.isPartial) return await this.#lookUpNear();
+    let isDumpWhole = false;
+    try {
+      const onPage: PageReader = (page) => (isOver() ? undefined : this.#onPage(page, observer));
+      await kernel.dump(onPage, slice.rest);
+      // The dump has made the kernel destroy its expired entries.
+      await readEvents(kernel, this.context.clock);
+      await this.afterDump();
+      isDumpWhole = true;
+    } finally {
+      // Half a dump leaves flags too.
+      await slice.walk(
+        table,
+        (slot) => this.#onRow(slot, isDumpWhole),
+        () => this.afterPage(),
+      );
+    }
+    if (isOver()) return;
+    observer?.onEnd();
+    this.#compareDigests();
+  }
+
+  /** Call it after `run`. Then `counts` are final. */
+  async finishRepairs(): Promise<void> {}
+
+  /** It has found flows that no event or commit has shown, so there may be more. */
+  get hasSurprises(): boolean {
+    return false;
+  }
+
+  /** An entry and its row, which is in `row`. */
+  protected abstract onPair(slot: number, entry: FlowFields, isOutdated: boolean): void;
+  /** An entry without a row. @returns whether the table is about to have it */
+  protected abstract onExtra(entry: FlowFields, isOutdated: boolean): boolean;
+  /** A row without an entry, unless it has changed meanwhile. */
+  protected abstract onMissing(slot: number, hasEvent: boolean): void;
+  /** A row that the replication filter no longer takes, or of another group. */
+  protected onOutsider(): void {}
+  protected afterPage(): void | Promise<void> {}
+  protected afterDump(): void | Promise<void> {}
+
+  async #lookUpNear(): Promise<void> {
+    const { table, domain, slice, options } = this.context;
+    const [due, startMs] = [new FlowKeyList(options.reconciler.deletesMax), table.nowMs()];
+    this.digest = null;
+    await slice.walk(table, (slot) => {
+      const flags = table.localFlags(slot) & (inKernel | missedOnce | destroyedHere | cutShort);
+      if (flags === inKernel && !this.#isNear(slot, startMs)) return;
+      table.read(slot, this.row, startMs);
+      if (domain.contains(this.row)) due.add(this.row);
+    });
+    await this.#lookUp(due, () => true);
+    if (this.watched !== null) await this.#lookUp(this.watched, (flow) => table.find(flow) < 0);
+  }
+
+  async #lookUp(keys: FlowKeyList, isWanted: (flow: FlowFields) => boolean): Promise<void> {
+    const { kernel, table, domain, slice, clock, isOver } = this.context;
+    while (keys.count > 0 && !isOver()) {
+      const [flows, nowMs] = [keys.takePage().filter(isWanted), table.nowMs()];
+      const isWhole = await kernel
+        .lookup(
+          flows,
+          'original',
+          (at, it) => sameKey(it, flows[at]!) && domain.contains(it) && this.#onEntry(it, nowMs),
+        )
+        .then(
+          () => true,
+          () => false,
+        );
+      this.isUnfinished ||= !isWhole;
+      await readEvents(kernel, clock);
+      for (const slot of flows.map((it) => table.find(it)))
+        if (slot >= 0) this.#onRow(slot, isWhole);
+      await this.afterPage();
+      if (slice.isOver) await slice.next();
+    }
+  }
+
+  #isNear(slot: number, nowMs: number): boolean {
+    const { table } = this.context;
+    return (
+      table.tcpState(slot) !== TcpState.established &&
+      table.remainingSeconds(slot, nowMs) < nearSeconds
+    );
+  }
+
+  /** They may show a difference that no single flow has shown. With several groups, the dump's lacks the other groups. */
+  #compareDigests(): void {
+    const { table, selectors, counters, logger } = this.context;
+    this.#checkDigest();
+    if (this.digest === null || !selectors.isWhole) return;
+    counters.kernelDigestsCompared += 1;
+    if (this.digest.summary().identities === table.digest().identities) return;
+    counters.kernelDigestsDifferent += 1;
+    logger.warn({}, 'The kernel and the table have different digests after a resync');
+  }
+
+  #checkDigest(): void {
+    const { touched, appliedIndex } = this.context;
+    if (!touched.isEmpty || appliedIndex() !== this.#startIndex) this.digest = null;
+  }
+
+  #onPage(page: KernelEntryCursor, observer: DumpObserver | null): void | Promise<void> {
+    const { table, domain } = this.context;
+    const nowMs = table.nowMs();
+    this.#checkDigest();
+    while (page.next()) {
+      this.progress.entries += 1;
+      const isInTable = domain.contains(page.entry) && this.#onEntry(page.entry, nowMs);
+      observer?.onEntry(page.entry, isInTable);
+    }
+    return this.afterPage();
+  }
+
+  #onEntry(entry: FlowFields, nowMs: number): boolean {
+    const { table, touched, revoked } = this.context;
+    const slot = table.findProbe(this.key.set(entry));
+    const hasEvent = !touched.isEmpty && touched.has(this.key);
+    // The event of the tuple's next connection was lost.
+    if (!hasEvent) revoked.forget(entry);
+    this.hasSilentFlows ||= changesSilently(entry);
+    if (slot < 0) {
+      this.extras += 1;
+      return this.onExtra(entry, hasEvent);
+    }
+    if (this.#isNear(slot, nowMs)) this.nearRows += 1;
+    else this.farSeconds = Math.min(this.farSeconds, entry.timeoutSeconds);
+    const isRowNewer = this.#isRowNewer(slot);
+    table.read(slot, this.row, nowMs);
+    // A related flow that has outlived its master is created without it.
+    if (isRowNewer || this.row.attributes & ~entry.attributes & FlowAttribute.master)
+      this.digest = null;
+    this.digest?.add(entry);
+    // Beside a newer row, the entry may be of the tuple's earlier connection.
+    const found = isRowNewer ? 0 : inKernel | seenInKernel;
+    const windows = checksWindows(entry) ? SlotFlag.checksWindows : 0;
+    this.flagsBefore = table.localFlags(slot);
+    // The dump may be older than the entry's delete.
+    const outdated = revoked.has(entry) ? missedOnce : missedOnce | destroyedHere;
+    changeFlags(table, slot, dumped | found | windows, outdated);
+    this.onPair(slot, entry, hasEvent || isRowNewer);
+    return true;
+  }
+
+  #onRow(slot: number, isDumpWhole: boolean): void {
+    const { table, domain, touched, isOver } = this.context;
+    this.progress.rows += 1;
+    if (table.localFlags(slot) & dumped) changeFlags(table, slot, 0, dumped);
+    else if (isDumpWhole && !isOver()) {
+      this.digest = null;
+      table.read(slot, this.row);
+      if (!domain.contains(this.row)) this.onOutsider();
+      else if (!this.#isRowNewer(slot))
+        this.onMissing(slot, !touched.isEmpty && touched.has(table.readProbe(slot, this.key)));
+    }
+  }
+
+  #isRowNewer(slot: number): boolean {
+    const { table } = this.context;
+    return table.localIndex(slot) > this.#startIndex || (table.localFlags(slot) & queued) !== 0;
+  }
+}
+
+/** A helper shifts sequence numbers, SCTP gets new tags, and a flow leaves its flowtable. */
+function changesSilently(entry: FlowFields): boolean {
+  const hasHelper = (entry.attributes & FlowAttribute.helper) !== 0;
+  return hasHelper || entry.protocol === Protocol.sctp || isOffloaded(entry);
+}

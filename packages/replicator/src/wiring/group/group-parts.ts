@@ -1,0 +1,183 @@
+import type { FlowFields } from '@raftwall/flow-table';
+import type { ReplicatorOptions } from '../../base/options.ts';
+import type { Activity, KernelView } from '../../base/ports.ts';
+import type { Turns } from '../../base/tasks.ts';
+import type { Questions } from '../../cluster/calls/questions.ts';
+import type { NodeContext } from '../../cluster/log/node-context.ts';
+import type { Announcer } from '../../cluster/members/announcer.ts';
+import type { RollCall } from '../../cluster/members/roll-call.ts';
+import type { Sleep } from '../../cluster/members/sleep.ts';
+import { activeOf, type Input, type RestorePhase } from '../../cluster/role/state.ts';
+import type { CensusDependencies } from '../../health/coverage/census.ts';
+import type { ProbeBudget } from '../../health/path-checks/probe-budget.ts';
+import { CarriedFlows } from '../../health/traffic/carried-flows.ts';
+import type { UnrepliedCandidates } from '../../health/traffic/unreplied-candidates.ts';
+import { Capture, type CaptureParts } from '../../replication/capture/capture.ts';
+import type { DataThreadClient } from '../../replication/data-thread/client.ts';
+import type { ForeignDeletes } from '../../replication/ended/foreign-deletes.ts';
+import { RevokedKeys } from '../../replication/ended/revoked-keys.ts';
+import { Tenure, type TenureContext } from '../../replication/ended/tenure.ts';
+import { KernelEvents } from '../../replication/events/kernel-events.ts';
+import { Admission } from '../../replication/flows/admission.ts';
+import { Domain } from '../../replication/flows/domain.ts';
+import type { GroupSelectors } from '../../replication/flows/group-selectors.ts';
+import type { ReplicationRules } from '../../replication/flows/replication-rules.ts';
+import { Applier } from '../../replication/inject/applier.ts';
+import { CommittedChanges } from '../../replication/inject/committed-changes.ts';
+import { Room } from '../../replication/kernel/capacity.ts';
+import type { HooksWatch } from '../../replication/kernel/hooks-watch.ts';
+import { Forwarders } from '../../replication/relay/forwarders.ts';
+import { Forwarding } from '../../replication/relay/forwarding.ts';
+import { OwnerChanges } from '../../replication/relay/owner-changes.ts';
+import { ExpectationComparison } from '../../replication/resync/expectation-comparison.ts';
+import { Promotion } from '../../replication/resync/promotion.ts';
+import { ReconcileSchedule } from '../../replication/resync/reconcile-schedule.ts';
+import { Reconciler } from '../../replication/resync/reconciler.ts';
+import type { DumpObserver, Truth } from '../../replication/resync/scan.ts';
+import type { Steering } from '../../replication/steering/steering.ts';
+import type { UnprotectedFlows } from '../../replication/sync-mode/unprotected-flows.ts';
+import type { ReplicatorDependencies } from '../dependencies.ts';
+
+/** What the traffic groups of a firewall share. */
+export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencies, 'kernel'> {
+  readonly kernel: KernelView;
+  readonly dataThread: DataThreadClient;
+  /** Sends the data thread its settings, if they have changed. */
+  readonly publish: () => void;
+  readonly needsLog: () => boolean;
+  readonly commitsRarely: () => boolean;
+  /** Whether packets have changed a flow here that another node has yet to commit. */
+  readonly hasUnreported: () => boolean;
+  readonly selectors: GroupSelectors;
+  readonly steering: () => Steering | null;
+  readonly allVips: () => readonly string[];
+  /** This firewall's addresses that it has had only as MASTER. */
+  readonly floating: () => readonly string[];
+  readonly probeBudget: ProbeBudget;
+  readonly unreplied: UnrepliedCandidates;
+  /** Why the proofs of this firewall's kernel have been failing for a while. */
+  readonly proofFailure: () => string | null;
+  readonly restorePhase: () => RestorePhase;
+  /** Resyncs run one at a time, because they mark the same rows. */
+  readonly rounds: Turns;
+  readonly questions: Questions;
+  readonly announcer: Announcer;
+  readonly rollCall: RollCall;
+  readonly hooksWatch: HooksWatch;
+  readonly sleep: Sleep;
+  readonly foreignDeletes: ForeignDeletes;
+  readonly rules: ReplicationRules;
+  /** Whether this node is MASTER of another group than that. */
+  readonly isMasterBeside: (group: string) => boolean;
+
+  readonly sync: UnprotectedFlows;
+}
+
+/** The parts that move the flows of one traffic group. */
+export interface GroupParts extends CaptureParts {
+  readonly changes: CommittedChanges;
+  readonly kernelEvents: KernelEvents;
+  readonly reconciler: Reconciler;
+  readonly schedule: ReconcileSchedule;
+  readonly expectations: ExpectationComparison;
+  readonly promotion: Promotion;
+  readonly forwarding: Forwarding;
+  readonly forwarders: Forwarders;
+  readonly ownerChanges: OwnerChanges;
+  readonly census: CensusDependencies;
+  readonly carried: CarriedFlows;
+}
+
+/** All that these parts know of the role. */
+export interface RolePort extends Pick<TenureContext, 'vipStamps' | 'followsVips'> {
+  readonly dispatch: (input: Input) => void;
+  readonly mayClean: () => boolean;
+  readonly hasGap: () => boolean;
+  readonly hasLostTraffic: () => boolean;
+  readonly isReady: () => boolean;
+  /** Whether the node is neither MASTER nor active. */
+  readonly isBackup: () => boolean;
+  readonly activity: Activity;
+  readonly untestedOnPath: CensusDependencies['untestedOnPath'];
+  /** A dump of the active node's kernel begins. */
+  readonly observeDump: (truth: Truth) => DumpObserver;
+}
+
+export function makeGroupParts(
+  group: string,
+  options: ReplicatorOptions,
+  firewall: FirewallContext,
+  role: RolePort,
+): GroupParts {
+  const { node, replication } = options;
+  const isRelaying = (): boolean => role.isBackup() && options.applier.writesKernel;
+  const { selectors, table } = firewall;
+  const position = options.groups.findIndex(({ name }) => name === group);
+  const isOwnRow = (slot: number): boolean => selectors.indexOfRow(table, slot) === position;
+  const basics = { ...firewall, ...role, options, group, isOwnRow };
+  const onRevoked = (flow: FlowFields): void => reconciler.noteEvent(flow);
+  const context = {
+    ...basics,
+    tenure: new Tenure(basics),
+    revoked: new RevokedKeys({ ...basics, onRevoked }),
+    isMaster: (): boolean => role.activity.mastering,
+    domain: new Domain(options.domain, (flow) => firewall.selectors.isIn(group, flow)),
+    admission: new Admission(options.capture, firewall.rules),
+    room: new Room(options.room, firewall.kernel),
+    isForwarding: (): boolean => isRelaying() && forwarding.isOn,
+    notePacket: () => isRelaying() && forwarding.notePacket() && firewall.publish(),
+    requestResync: (reason: string): void => schedule.request(reason),
+    onUnnotedLoss: (): void => promotion.forget(),
+  };
+  const applier = new Applier(context);
+  const capture = new Capture({ ...context, applier });
+  const both = { ...context, applier, capture, forwarders: new Forwarders(context) };
+  const forwarding: Forwarding = new Forwarding(both);
+  const carried = new CarriedFlows(replication?.asymmetric ?? false, {
+    ...both,
+    timeouts: applier.timeouts,
+    isActive: () => capture.running,
+  });
+  const ownerChanges = new OwnerChanges(both);
+  const expectations = new ExpectationComparison({ ...both, ownerChanges });
+  const observe = (truth: Truth): DumpObserver =>
+    firewall.unreplied.observe(carried.observe(capture.running ? role.observeDump(truth) : null));
+  const reconciler = new Reconciler({ ...both, expectations, observe });
+  const parts = { ...both, ownerChanges, reconciler };
+  const promotion = new Promotion(parts);
+  const schedule = new ReconcileSchedule(parts);
+  return {
+    ...parts,
+    promotion,
+    expectations,
+    schedule,
+    carried,
+    forwarding,
+    kernelEvents: new KernelEvents(parts),
+    changes: new CommittedChanges(parts),
+    census: {
+      node,
+      capture,
+      domain: context.domain,
+      proxySockets: firewall.proxySockets,
+      groupOf: (flow) => groupOf(flow, group, options, firewall),
+      untestedOnPath: role.untestedOnPath,
+      // Without a policy, the operator has only just lowered the default.
+      hasLongerPolicy: (entry) =>
+        applier.timeouts.exceedsDefault(entry) && firewall.hasTimeoutPolicies?.() === true,
+    },
+  };
+}
+
+/** Flows of no group belong to the first group that is active on this node, so that each is counted once. */
+function groupOf(
+  flow: FlowFields,
+  group: string,
+  { groups, node }: ReplicatorOptions,
+  { selectors, state }: FirewallContext,
+): 'own' | 'none' | 'other' {
+  const selected = groups[selectors.indexOf(flow)];
+  if (selected !== undefined) return selected.name === group ? 'own' : 'other';
+  const first = groups.find(({ name }) => activeOf(state.group(name)) === node);
+  return first?.name === group ? 'none' : 'other';
+}
