@@ -123,6 +123,34 @@ function circular(imports: readonly Import[], groupOf: (path: string) => string)
     .map(([from, to]) => `${from} imports ${to}`);
 }
 
+const replicatorImports = localImports.filter(([from]) => from.startsWith('packages/replicator/'));
+
+/** Each wing of the replicator imports only from those before it. */
+const wings = [
+  'base',
+  'cluster',
+  'replication',
+  'views',
+  'health',
+  'moves',
+  'operator',
+  'wiring',
+  'index.ts',
+];
+
+describe('the wings of the replicator', () => {
+  const placeOf = (path: string): number => wings.indexOf(path.split('/')[3] ?? '');
+
+  it('are all that its top level has', () => {
+    const topLevel = readdirSync(join(root, 'packages/replicator/src'));
+    expect(topLevel.sort()).toEqual([...wings].sort());
+  });
+
+  it('import in their order, so that replication knows nothing of health or moves', () => {
+    expect(replicatorImports.filter(([from, to]) => placeOf(to) > placeOf(from))).toEqual([]);
+  });
+});
+
 describe('circles', () => {
   it('no file is in a circle of imports', () => {
     expect(circular(localImports, (path) => path)).toEqual([]);
@@ -132,12 +160,11 @@ describe('circles', () => {
     expect(circular(localImports, unitOf)).toEqual([]);
   });
 
-  it('the folders inside a layer of the replicator do so too', () => {
-    const inside = localImports.filter(([from]) =>
-      /replicator\/src\/(data-thread|health|log|operator)\//.test(from),
-    );
-    expect(inside).not.toEqual([]);
-    expect(circular(inside, dirname)).toEqual([]);
+  it('all folders of the replicator do so too', () => {
+    expect(replicatorImports).not.toEqual([]);
+    // The role's steps and the policies of its modes are one state machine.
+    const folderOf = (path: string): string => dirname(path).replace(/\/role\/modes$/, '/role');
+    expect(circular(replicatorImports, folderOf)).toEqual([]);
   });
 
   it('a circle of folders is found, also if its files form none', () => {

@@ -26,6 +26,7 @@ export {
 } from './cluster/log/token-table.ts';
 export { policyOf } from './cluster/role/modes/policies.ts';
 export { TrackAge } from './cluster/role/rank.ts';
+export type { Comparison } from './health/comparison.ts';
 export { forwardingStandbys } from './health/facts/traffic.ts';
 export { alarmKey } from './health/judge/alarms.ts';
 export { healthOf } from './health/judge/judge.ts';
@@ -65,7 +66,6 @@ export type { DrainStore, StoredMaintenance } from './operator/changes/drain-ter
 export { explainLimits } from './operator/flows/explainer.ts';
 export { SharedLog } from './operator/shared-log.ts';
 export { HealthWatch } from './operator/status/health-watch.ts';
-export type { Comparison } from './operator/status/status-board.ts';
 export { TokenLog } from './operator/token-log.ts';
 export type { FilterOptions } from './replication/flows/domain.ts';
 export { prepareRules } from './replication/flows/replication-rules.ts';

@@ -8,15 +8,20 @@ import { isWitness } from '../cluster/log/cluster-state.ts';
 import { CommandKind } from '../cluster/log/command.ts';
 import { policyOf } from '../cluster/role/modes/policies.ts';
 import { activeOf } from '../cluster/role/state.ts';
-import type { AdministeredNode } from '../operator/member/administered-node.ts';
-import type { StatusBoard } from '../operator/status/status-board.ts';
+import type { Report } from '../health/report.ts';
 import type { NodeStatus } from '../views/status.ts';
+import type { MovingNode } from './moving-node.ts';
 
 export interface SwitchoverOptions {
   /** VRRP's mode, or null without VRRP. */
   readonly vrrpMode: VrrpMode | null;
   /** How long a transfer may take before it is called failed. */
   readonly transferTimeoutMs: number;
+}
+
+interface Reports {
+  /** The member's last health report. */
+  reportOf(member: string): Report | null;
 }
 
 /** A member whose kernel is in sync has said within this time that it is ready; one that has not is drained, or ails. */
@@ -31,18 +36,14 @@ const returnMs = 30_000;
 /** A planned move of traffic and leadership to a member that is ready for them. */
 export class Switchover {
   readonly #options: SwitchoverOptions;
-  readonly #node: AdministeredNode;
-  readonly #board: Pick<StatusBoard, 'reportOf'>;
+  readonly #node: MovingNode;
+  readonly #board: Reports;
   /** Members prepare for one move at a time, and step back for one target. */
   #isRunning = false;
   /** Of those that wait for their target the last one counts. */
   #asked = 0;
 
-  constructor(
-    options: SwitchoverOptions,
-    node: AdministeredNode,
-    board: Pick<StatusBoard, 'reportOf'>,
-  ) {
+  constructor(options: SwitchoverOptions, node: MovingNode, board: Reports) {
     this.#board = board;
     this.#options = options;
     this.#node = node;

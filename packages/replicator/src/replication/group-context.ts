@@ -20,8 +20,8 @@ interface FlowOwners {
   isOwnedElsewhere(flow: FlowFields): boolean;
 }
 
-/** What the parts of one traffic group share on the main thread. */
-export interface TableContext extends NodeContext {
+/** All that the parts of one traffic group share on the main thread. Each part picks the fields that it uses. */
+export interface GroupContext extends NodeContext {
   readonly options: ReplicatorOptions;
   readonly group: string;
   readonly kernel: KernelView;

@@ -15,6 +15,5 @@ export type LocalGroupStatus = NonNullable<GroupStatus['local']>;
 export type VrrpStatus = NonNullable<NodeStatus['vrrp']>;
 export type SyncStatus = NonNullable<NodeStatus['sync']>;
 export type SteeringStatus = NonNullable<NodeStatus['steering']>;
-export type RestoreStatus = NonNullable<NodeStatus['restore']>;
 export type SetStatus = NonNullable<NodeStatus['sets']>[number];
 export type KernelStatus = NodeStatus['kernel'];

@@ -1,15 +1,20 @@
 import { RaftError } from 'raft-ts';
 import { RefusalError } from '../../base/errors.ts';
+import type { Clock, Consensus } from '../../base/ports.ts';
 import { until } from '../../base/tasks.ts';
-import type { AdministeredNode } from '../../operator/member/administered-node.ts';
 import { electionMs } from './propose-request.ts';
+
+interface Member {
+  readonly parts: { readonly consensus: Consensus };
+  readonly dependencies: { readonly clock: Clock };
+}
 
 /**
  * While leadership moves there is no quorum for a moment, of which nobody who asks for something need hear.
  *
  * @throws {RefusalError} If it does not come back; `refusal` is what the person reads then.
  */
-export async function requireQuorum(node: AdministeredNode, refusal: string): Promise<void> {
+export async function requireQuorum(node: Member, refusal: string): Promise<void> {
   const { consensus } = node.parts;
   const hasQuorum = (): boolean => consensus.status().quorum;
   const isThere = await until(node.dependencies.clock, hasQuorum, { timeoutMs: electionMs });
@@ -23,9 +28,4 @@ export function throughLog<T>(asked: Promise<T>): Promise<T> {
     const message = `the request was not committed in time (${cause.message}); it may still take effect`;
     throw new RefusalError('no-quorum', message);
   });
-}
-
-/** Whether this firewall forwards without a quorum. Only its kernel then shows which connections are open. */
-export function isOnItsOwn({ parts }: AdministeredNode): boolean {
-  return !parts.consensus.status().quorum && parts.flows?.forwards === true;
 }

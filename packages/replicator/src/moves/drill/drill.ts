@@ -2,11 +2,11 @@ import { RefusalError } from '../../base/errors.ts';
 import { until } from '../../base/tasks.ts';
 import { throughLog } from '../../cluster/calls/quorum.ts';
 import { activeOf } from '../../cluster/role/state.ts';
-import type { AdministeredNode } from '../../operator/member/administered-node.ts';
 import type { DrillMove, DrillReport, DrillRequest } from '../../views/admin-port.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import type { MoveGuard } from '../guard/move-guard.ts';
 import type { PlannedMoves } from '../guard/planned-moves.ts';
+import type { MovingNode } from '../moving-node.ts';
 import { type Switchover, unknownGroup } from '../switchover.ts';
 import { MoveWatch } from './move-watch.ts';
 
@@ -55,11 +55,11 @@ const lastPacketMs = 3_000;
 
 /** A planned move to a ready member and back (ADR 6). It runs on the active node, and is judged by the forwarded traffic. */
 export class Drill {
-  readonly #node: AdministeredNode;
+  readonly #node: MovingNode;
   readonly #dependencies: DrillDependencies;
   #isRunning = false;
 
-  constructor(node: AdministeredNode, dependencies: DrillDependencies) {
+  constructor(node: MovingNode, dependencies: DrillDependencies) {
     this.#node = node;
     this.#dependencies = dependencies;
   }

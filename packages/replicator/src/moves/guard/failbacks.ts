@@ -1,10 +1,7 @@
 import { never } from '../../cluster/role/deadlines.ts';
 import { activeOf } from '../../cluster/role/state.ts';
-import type {
-  AdministeredGroup,
-  AdministeredNode,
-} from '../../operator/member/administered-node.ts';
 import type { MoveBars } from '../move-bars.ts';
+import type { MovedGroup, MovingNode } from '../moving-node.ts';
 import { beginMove, endMove, type MovePlan } from './guard-topic.ts';
 import { beginMs, isReachable, type PlannedMoves } from './planned-moves.ts';
 
@@ -20,13 +17,13 @@ const comparisonMs = 60_000;
 
 /** On a standby with the higher priority: VRRP may give it the VIPs only if it is no worse than the MASTER, and that is ready to judge the move. */
 export class Failbacks {
-  readonly #node: AdministeredNode;
+  readonly #node: MovingNode;
   readonly #dependencies: FailbacksDependencies;
   readonly #preparing = new Set<string>();
   /** The groups whose wait is in the timeline. */
   readonly #reported = new Set<string>();
 
-  constructor(node: AdministeredNode, dependencies: FailbacksDependencies) {
+  constructor(node: MovingNode, dependencies: FailbacksDependencies) {
     this.#node = node;
     this.#dependencies = dependencies;
   }
@@ -47,7 +44,7 @@ export class Failbacks {
     }
   }
 
-  async #prepare(group: AdministeredGroup): Promise<void> {
+  async #prepare(group: MovedGroup): Promise<void> {
     const { options, dependencies, parts } = this.#node;
     const committed = dependencies.state.group(group.name);
     const [origin, epoch] = [activeOf(committed), committed.epoch];
@@ -73,7 +70,7 @@ export class Failbacks {
     group.dispatch({ kind: 'poll' });
   }
 
-  async #isWorse({ name }: AdministeredGroup, origin: string): Promise<boolean> {
+  async #isWorse({ name }: MovedGroup, origin: string): Promise<boolean> {
     const { options, events } = this.#node;
     const { moves } = this.#dependencies;
     const difference = await moves.differenceOf(origin, options.node, comparisonMs);
@@ -85,6 +82,6 @@ export class Failbacks {
   }
 }
 
-function isCandidate({ state }: AdministeredGroup): boolean {
+function isCandidate({ state }: MovedGroup): boolean {
   return state.readiness.name === 'ready' && state.outranksSinceMs !== never;
 }

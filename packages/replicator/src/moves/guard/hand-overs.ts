@@ -1,9 +1,6 @@
 import { until } from '../../base/tasks.ts';
-import type {
-  AdministeredGroup,
-  AdministeredNode,
-} from '../../operator/member/administered-node.ts';
 import type { MoveBars } from '../move-bars.ts';
+import type { MovedGroup, MovingNode } from '../moving-node.ts';
 import type { Switchover } from '../switchover.ts';
 import type { MoveGuard, OwnReturn } from './move-guard.ts';
 import { pendingMs } from './move-progress.ts';
@@ -22,10 +19,10 @@ const barMs = 2_000;
  * Other sessions are failing meanwhile, so the move does not wait for that.
  */
 export class HandOvers {
-  readonly #node: AdministeredNode;
+  readonly #node: MovingNode;
   readonly #dependencies: HandOversDependencies;
 
-  constructor(node: AdministeredNode, dependencies: HandOversDependencies) {
+  constructor(node: MovingNode, dependencies: HandOversDependencies) {
     this.#node = node;
     this.#dependencies = dependencies;
   }
@@ -36,7 +33,7 @@ export class HandOvers {
     if (group && !this.#dependencies.guard.isBusy) void this.#follow(group);
   }
 
-  async #follow(group: AdministeredGroup): Promise<void> {
+  async #follow(group: MovedGroup): Promise<void> {
     const { options, dependencies } = this.#node;
     const { state, clock } = dependencies;
     const { guard, switchover } = this.#dependencies;
@@ -63,7 +60,7 @@ export class HandOvers {
     this.#setReclaiming(group, false);
   }
 
-  #setReclaiming(group: AdministeredGroup, isReclaiming: boolean): void {
+  #setReclaiming(group: MovedGroup, isReclaiming: boolean): void {
     this.#dependencies.bars.setReclaiming(group.name, isReclaiming);
     group.dispatch({ kind: 'poll' });
   }

@@ -1,7 +1,7 @@
 import { RefusalError } from '../../base/errors.ts';
 import { until } from '../../base/tasks.ts';
-import type { AdministeredNode } from '../../operator/member/administered-node.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
+import type { MovingNode } from '../moving-node.ts';
 import type { Switchover } from '../switchover.ts';
 import {
   awaitFailback,
@@ -41,13 +41,13 @@ export const endMs = 200_000;
 
 /** On the firewall that carries the traffic: judges each planned move by real traffic, and undoes a bad one (ADR 6). */
 export class MoveGuard {
-  readonly #node: AdministeredNode;
+  readonly #node: MovingNode;
   readonly #dependencies: MoveGuardDependencies;
   /** The move that is being sampled or judged. */
   #current: MovePlan | null = null;
   #last: (GuardedMove & { readonly id: string }) | null = null;
 
-  constructor(node: AdministeredNode, dependencies: MoveGuardDependencies) {
+  constructor(node: MovingNode, dependencies: MoveGuardDependencies) {
     this.#node = node;
     this.#dependencies = dependencies;
     node.parts.calls.serve(beginMove, async (plan) => {

@@ -1,6 +1,6 @@
 import { until } from '../../base/tasks.ts';
 import { activeOf } from '../../cluster/role/state.ts';
-import type { AdministeredNode } from '../../operator/member/administered-node.ts';
+import type { MovingNode } from '../moving-node.ts';
 import type { MovePlan } from './guard-topic.ts';
 import type { MoveState, WatchedMove } from './session-watch.ts';
 
@@ -13,11 +13,11 @@ export class MoveProgress implements WatchedMove {
   /** The firewall that has got the traffic. Before the move, the first that may. */
   target: string;
   hasMoved = false;
-  readonly #node: AdministeredNode;
+  readonly #node: MovingNode;
   #sinceIndex = 0;
   #dueAtMs = 0;
 
-  constructor(node: AdministeredNode, plan: MovePlan) {
+  constructor(node: MovingNode, plan: MovePlan) {
     this.#node = node;
     this.plan = plan;
     this.target = plan.targets[0]!;

@@ -2,12 +2,12 @@ import { RefusalError } from '../../base/errors.ts';
 import { until } from '../../base/tasks.ts';
 import { throughLog } from '../../cluster/calls/quorum.ts';
 import { activeOf } from '../../cluster/role/state.ts';
+import type { Comparison } from '../../health/comparison.ts';
 import { plainText } from '../../health/report.ts';
-import type { AdministeredNode } from '../../operator/member/administered-node.ts';
-import type { Comparison } from '../../operator/status/status-board.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import type { MoveBars } from '../move-bars.ts';
+import type { MovingNode } from '../moving-node.ts';
 import type { Switchover } from '../switchover.ts';
 import {
   awaitFailback,
@@ -63,11 +63,11 @@ const readyMs = 5_000;
 
 /** `transfer` and `drain`: each checks its target first, and has the firewall that carries the traffic judge the move. */
 export class PlannedMoves {
-  readonly #node: AdministeredNode;
+  readonly #node: MovingNode;
   readonly #dependencies: PlannedMovesDependencies;
   #undrains = 0;
 
-  constructor(node: AdministeredNode, dependencies: PlannedMovesDependencies) {
+  constructor(node: MovingNode, dependencies: PlannedMovesDependencies) {
     this.#node = node;
     this.#dependencies = dependencies;
     node.parts.calls.serve(moveFailure, (message) => {
@@ -282,7 +282,7 @@ export class PlannedMoves {
   }
 }
 
-export function isReachable({ parts }: AdministeredNode, member: string): boolean {
+export function isReachable({ parts }: MovingNode, member: string): boolean {
   return parts.consensus.status().members.some(({ id, reachable }) => id === member && reachable);
 }
 

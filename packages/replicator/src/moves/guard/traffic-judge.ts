@@ -1,6 +1,6 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { pause, until } from '../../base/tasks.ts';
-import type { AdministeredNode } from '../../operator/member/administered-node.ts';
+import type { MovingNode } from '../moving-node.ts';
 import { CounterService } from './counter-service.ts';
 import type { MovePlan } from './guard-topic.ts';
 import type { Mover } from './judgement.ts';
@@ -19,7 +19,7 @@ import { type Undo, untested } from './traffic-report.ts';
 
 export interface TrafficJudgeDependencies {
   readonly kernel: CountingKernel;
-  readonly member: AdministeredNode;
+  readonly member: MovingNode;
   readonly mover: () => Mover;
 }
 

@@ -1,17 +1,14 @@
 import { listText } from '../../base/wording.ts';
 import { activeOf } from '../../cluster/role/state.ts';
-import type {
-  AdministeredGroup,
-  AdministeredNode,
-} from '../../operator/member/administered-node.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
 import type { MoveBars } from '../move-bars.ts';
+import type { MovedGroup, MovingNode } from '../moving-node.ts';
 import { expectMove } from './guard-topic.ts';
 import { sparseMs } from './judgement.ts';
 import { pendingMs } from './move-progress.ts';
 
 type Result = Pick<DrillTraffic, 'result' | 'message'>;
-type PathChecks = NonNullable<AdministeredGroup['reach']>;
+type PathChecks = NonNullable<MovedGroup['reach']>;
 
 interface Arrival {
   readonly origin: string;
@@ -25,7 +22,7 @@ interface Arrival {
  * It only listens, because there is no traffic from before to compare with, and no firewall to return to.
  */
 export class UnplannedMoves {
-  readonly #node: AdministeredNode;
+  readonly #node: MovingNode;
   readonly #bars: MoveBars | undefined;
   /** By traffic group: until when a move is one that its origin judges. */
   readonly #expected = new Map<string, number>();
@@ -33,7 +30,7 @@ export class UnplannedMoves {
   /** By traffic group: the active node, as of the last check at which this firewall was a standby. */
   readonly #origins = new Map<string, string>();
 
-  constructor(node: AdministeredNode, bars: MoveBars | undefined) {
+  constructor(node: MovingNode, bars: MoveBars | undefined) {
     this.#bars = bars;
     this.#node = node;
     node.parts.calls.serve(expectMove, ({ groups, isExpected }) => {
@@ -53,7 +50,7 @@ export class UnplannedMoves {
     }
   }
 
-  #noteArrival({ name, activity }: AdministeredGroup): void {
+  #noteArrival({ name, activity }: MovedGroup): void {
     const { options, dependencies, parts } = this.#node;
     const active = activeOf(dependencies.state.group(name)) ?? options.node;
     if (!activity.mastering && active !== options.node) this.#origins.set(name, active);
@@ -69,7 +66,7 @@ export class UnplannedMoves {
     this.#expected.delete(name);
   }
 
-  #conclude({ name, activity }: AdministeredGroup, reach: PathChecks): void {
+  #conclude({ name, activity }: MovedGroup, reach: PathChecks): void {
     const { options, dependencies, events } = this.#node;
     const arrival = this.#arrivals.get(name);
     if (arrival === undefined) return;

@@ -1,18 +1,15 @@
 import type { ReplicatorCounters } from '../../base/metrics.ts';
 import type { VrrpMode } from '../../base/options.ts';
-import type { Consensus, LocalDisk, Logger } from '../../base/ports.ts';
-import type { PeerCalls } from '../../cluster/calls/peer-calls.ts';
+import type { LocalDisk, Logger } from '../../base/ports.ts';
 import type { Questions } from '../../cluster/calls/questions.ts';
-import type { EventLog } from '../../cluster/log/event-log.ts';
 import type { JoinProgress } from '../../cluster/members/join-progress.ts';
 import type { CoverageBoard } from '../../health/coverage/coverage-board.ts';
-import type { Reach } from '../../health/path-checks/reach.ts';
 import type { ProofParts } from '../../health/proof/parts.ts';
 import type { FactDetails } from '../../health/registry/problems.ts';
 import type { DigestWatch } from '../../health/verify/digest-watch.ts';
 import type { Survey } from '../../health/verify/survey.ts';
 import type { Verification } from '../../health/verify/verification.ts';
-import type { MovingGroup, Preparation } from '../../moves/preparation.ts';
+import type { MovingFirewall, MovingNode } from '../../moves/moving-node.ts';
 import type { Steering } from '../../replication/steering/steering.ts';
 import type { Problem } from '../../views/health.ts';
 import type { LocalGroupStatus, MemberTraffic, NodeStatus } from '../../views/status.ts';
@@ -57,17 +54,10 @@ export interface KernelSide
   readonly packets: TrafficReport | null;
 }
 
-export interface AdministeredGroup
-  extends Pick<MovingGroup, 'name' | 'activity' | 'state' | 'dispatch'> {
-  readonly reach?: Pick<Reach, 'statusOf' | 'masterFault' | 'isArriving' | 'traffic'> | null;
-}
-
 /** A member that people may ask and command: a firewall, or a witness. */
-export interface AdministeredNode extends TableNode {
-  readonly events: EventLog;
+export interface AdministeredNode extends TableNode, Omit<MovingNode, 'options' | 'dependencies'> {
   readonly flowFeed: FlowFeed;
   readonly coverage: CoverageBoard;
-  readonly newId: () => string;
   readonly dependencies: TableNode['dependencies'] & {
     readonly counters: ReplicatorCounters;
     readonly logger: Logger;
@@ -80,23 +70,19 @@ export interface AdministeredNode extends TableNode {
   readonly kernelIndex: number;
   /** It is drained, its storage has failed, or its kernel cannot take the flows: a quorum would not make it ready. */
   readonly isBarred: boolean;
-  readonly parts: {
-    readonly consensus: Consensus;
-    readonly departure: { readonly isDrained: boolean; readonly forwards?: boolean };
-    readonly firewall?: {
-      readonly proof: ProofParts;
-      readonly meter?: { readonly isIdle: boolean; wasQuietFor(ms: number): boolean };
-      readonly hook?: { readonly isMoving: boolean } | null;
-      readonly groups?: readonly AdministeredGroup[];
-      readonly context?: { readonly steering: () => Steering | null };
-    } | null;
+  readonly parts: Omit<MovingNode['parts'], 'firewall'> & {
+    readonly departure: { readonly isDrained: boolean };
+    readonly firewall?:
+      | (MovingFirewall & {
+          readonly proof: ProofParts;
+          readonly context?: { readonly steering: () => Steering | null };
+        })
+      | null;
     /** null on a witness. */
     readonly flows: LocalFlows | null;
     readonly verification: Verification;
     readonly survey: Survey;
     readonly questions: Questions;
-    readonly calls: PeerCalls;
-    readonly preparation: Preparation;
     readonly digestWatch: DigestWatch;
     readonly joinProgress: JoinProgress;
     readonly promotionTimes: PromotionTimes;
@@ -106,7 +92,9 @@ export interface AdministeredNode extends TableNode {
   /** Commits the newest flows of this kernel, so that a reader finds them in the table. */
   settle(): Promise<void>;
   reconcileNow(reason: string): Promise<void>;
-  /** Carries nothing any more until `undrain`; resolves when another node does. Rejects with a `RefusalError`. @param successors default: all */
-  drain(successors?: readonly string[]): Promise<void>;
-  undrain(): void;
+}
+
+/** Whether this firewall forwards without a quorum. Only its kernel then shows which connections are open. */
+export function isOnItsOwn({ parts }: AdministeredNode): boolean {
+  return !parts.consensus.status().quorum && parts.flows?.forwards === true;
 }

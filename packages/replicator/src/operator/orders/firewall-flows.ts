@@ -2,19 +2,19 @@ import type { FlowFields } from '@raftwall/flow-table';
 import { Turns } from '../../base/tasks.ts';
 import { type Matches, matchKernel } from '../../health/coverage/explain-answers.ts';
 import type { FlowOrder, FlowQuery } from '../../views/admin-port.ts';
-import type { Firewall } from '../../wiring/firewall/firewall.ts';
 import { type FlowTest, KernelSnapshot } from '../member/kernel-snapshot.ts';
 import type { LocalFlows, StepResult } from '../member/local-flows.ts';
 import { isInCharge } from './flow-orders.ts';
 import { OrderRun } from './order-run.ts';
+import type { TargetFirewall } from './order-target.ts';
 
 /** Serves the operator's listings and orders from this firewall's kernel. */
 export class FirewallFlows implements LocalFlows {
-  readonly #firewall: Firewall;
+  readonly #firewall: TargetFirewall;
   /** An order keeps the entries of its dump in memory, so one runs at a time. */
   readonly #turns = new Turns();
 
-  constructor(firewall: Firewall) {
+  constructor(firewall: TargetFirewall) {
     this.#firewall = firewall;
   }
 

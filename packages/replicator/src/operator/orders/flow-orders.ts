@@ -1,11 +1,10 @@
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { WriteResult } from '../../replication/data-thread/messages/peer-message.ts';
 import { Reason } from '../../replication/data-thread/planner/plan-facts.ts';
-import type { Firewall } from '../../wiring/firewall/firewall.ts';
-import type { TrafficGroup } from '../../wiring/group/traffic-group.ts';
+import type { TargetFirewall, TargetGroup } from './order-target.ts';
 
 /** Whether this kernel decides about the group's flows. With a quorum, a standby that forwards leaves that to the active node. */
-export function isInCharge({ applier, activity, parts }: TrafficGroup): boolean {
+export function isInCharge({ applier, activity, parts }: TargetGroup): boolean {
   if (applier.mode === 'active' || activity.mastering) return true;
   return !parts.consensus.status().quorum && parts.isForwarding();
 }
@@ -17,7 +16,7 @@ export function isInCharge({ applier, activity, parts }: TrafficGroup): boolean 
  * @returns a result or a negative errno for each
  */
 export async function writeOrder(
-  firewall: Firewall,
+  firewall: TargetFirewall,
   flows: readonly FlowFields[],
   mark?: number,
 ): Promise<Int32Array> {

@@ -11,12 +11,11 @@ import { flowText } from '../../replication/flows/flow-text.ts';
 import { copyOfFlow } from '../../replication/flows/packed-flows.ts';
 import type { FlowOrder } from '../../views/admin-port.ts';
 import { compileQuery } from '../../views/flow-view.ts';
-import type { Firewall } from '../../wiring/firewall/firewall.ts';
-import type { TrafficGroup } from '../../wiring/group/traffic-group.ts';
 import { visitRows } from '../flows/flow-listing.ts';
 import { type FlowTest, KernelSnapshot } from '../member/kernel-snapshot.ts';
 import type { GroupResult, StepResult } from '../member/local-flows.ts';
 import { isInCharge, writeOrder } from './flow-orders.ts';
+import type { TargetFirewall, TargetGroup } from './order-target.ts';
 
 const pageFlows = 250;
 const sliceMs = 2;
@@ -29,18 +28,18 @@ const followMs = 10_000;
 
 /** One step of one order on this firewall: it selects the entries, changes them page by page, and counts the results. */
 export class OrderRun {
-  readonly #firewall: Firewall;
+  readonly #firewall: TargetFirewall;
   readonly #order: FlowOrder;
   readonly #matches: FlowTest;
-  readonly #inCharge: readonly TrafficGroup[];
+  readonly #inCharge: readonly TargetGroup[];
   readonly #slice: TimeSlice;
-  readonly #changed = new Map<TrafficGroup, number>();
+  readonly #changed = new Map<TargetGroup, number>();
   readonly #sample: string[] = [];
   #skipped = 0;
   #errno = 0;
   #isLogStalled = false;
 
-  constructor(firewall: Firewall, order: FlowOrder) {
+  constructor(firewall: TargetFirewall, order: FlowOrder) {
     this.#firewall = firewall;
     this.#order = order;
     this.#matches = compileQuery(order.query);
@@ -89,7 +88,7 @@ export class OrderRun {
   }
 
   /** A flow of no group goes with the first one that this firewall is in charge of. */
-  #groupOf(flow: FlowFields): TrafficGroup {
+  #groupOf(flow: FlowFields): TargetGroup {
     return this.#firewall.groupOfFlow(flow) ?? this.#inCharge[0] ?? this.#firewall.groups[0]!;
   }
 
@@ -122,7 +121,7 @@ export class OrderRun {
   }
 
   /** The matching entries of these groups, in pages. */
-  async *#entries(groups: readonly TrafficGroup[]): AsyncGenerator<FlowRecord[]> {
+  async *#entries(groups: readonly TargetGroup[]): AsyncGenerator<FlowRecord[]> {
     if (groups.length === 0) return;
     const isWanted = (entry: FlowFields): boolean =>
       this.#matches(entry) && groups.includes(this.#groupOf(entry));
@@ -180,7 +179,7 @@ export class OrderRun {
   }
 
   /** @param epoch at the start of the order. The changes that capture had are lost when it ends. */
-  async #commit(group: TrafficGroup, epoch: number): Promise<GroupResult> {
+  async #commit(group: TargetGroup, epoch: number): Promise<GroupResult> {
     const { name, parts } = group;
     const timeoutMs = parts.consensus.status().quorum ? commitMs : electionMs;
     const isCommitted =

@@ -4,6 +4,7 @@ import type { ConsensusMember, ConsensusStatus } from '../../base/ports.ts';
 import { isWitness } from '../../cluster/log/cluster-state.ts';
 import { behindOf } from '../../cluster/members/join-progress.ts';
 import { policyOf } from '../../cluster/role/modes/policies.ts';
+import type { Comparison } from '../../health/comparison.ts';
 import { type Evidence, factsOf } from '../../health/facts/cluster-facts.ts';
 import {
   type ConnectionProblem,
@@ -26,19 +27,6 @@ import type { MoveBars } from '../../moves/move-bars.ts';
 import type { Health, Problem } from '../../views/health.ts';
 import type { BareStatus, GroupStatus, MemberStatus, NodeStatus } from '../../views/status.ts';
 import type { AdministeredNode, KernelSide } from '../member/administered-node.ts';
-
-/** The comparison of the members' rules and settings. */
-export interface Comparison {
-  /** Of this member's rules and settings, for its report. */
-  readonly digest: string | undefined;
-  readonly problems: readonly Problem[];
-  /** Gets the status of each check, and the digests in the reports of the reachable members. */
-  onStatus(status: NodeStatus, digestOf: (member: string) => string | undefined): void;
-  /** Resolves when `problems` reflects what the members offer now. */
-  compareNow(): Promise<void>;
-  /** Whether `problems` has the differences of that firewall's present rules. */
-  hasCompared(member: string): boolean;
-}
 
 /** What the health depends on outside the replicator. */
 export interface HealthSources {

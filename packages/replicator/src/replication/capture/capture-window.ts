@@ -7,7 +7,7 @@ import {
 } from '../../base/options.ts';
 import { Alarm } from '../../base/tasks.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 import { ExpectationCapture } from './expectation-capture.ts';
 import { Outbox } from './outbox.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
@@ -15,13 +15,26 @@ import { PendingFlows, PendingKind } from './pending-flows.ts';
 /** A further batch would only wait for the disk, so its operations are gathered meanwhile. */
 const urgentBatchesMax = 2;
 
+type Context = Pick<
+  GroupContext,
+  | 'clock'
+  | 'commitsRarely'
+  | 'consensus'
+  | 'counters'
+  | 'dispatch'
+  | 'group'
+  | 'needsLog'
+  | 'options'
+  | 'table'
+>;
+
 /** Gathers the operations for the next batch, one for each flow. With its outbox, it knows of each flow what the table will know. */
 export class CaptureWindow {
   /** What helpers expect; written behind the flows of the window. */
   readonly expectations: ExpectationCapture;
   readonly outbox: Outbox;
   readonly #options: CaptureOptions;
-  readonly #context: TableContext;
+  readonly #context: Context;
   readonly #writer = new OperationWriter({ byteLengthMax: 32 * 1024 * 1024 });
   readonly #revoked = new OperationWriter();
   /** The connections that have closed before their commit, and their generations. */
@@ -38,7 +51,7 @@ export class CaptureWindow {
   #isShort = false;
   readonly #alarm: Alarm;
 
-  constructor(context: TableContext) {
+  constructor(context: Context) {
     this.#options = context.options.capture;
     this.#context = context;
     this.outbox = new Outbox(context, () => this.flush());

@@ -11,6 +11,7 @@ import { KernelEventKind } from '../../base/ports.ts';
 import type { Admission } from '../flows/admission.ts';
 import { promptAttributes } from '../flows/merge-flow.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { GroupContext } from '../group-context.ts';
 import type { UnprotectedFlows } from '../sync-mode/unprotected-flows.ts';
 import { CaptureWindow } from './capture-window.ts';
 import { DelayedFlows } from './delayed-flows.ts';
@@ -18,10 +19,29 @@ import { Destroys, type DestroysContext } from './destroys.ts';
 import { FlowLookups } from './flow-lookups.ts';
 import { PendingKind } from './pending-flows.ts';
 
-type CaptureContext = Omit<DestroysContext, 'window'> & { readonly sync: UnprotectedFlows };
-
-/** The context of the parts that use both directions: into the kernel, and into the log. */
-export type CaptureParts = CaptureContext & { readonly capture: Capture };
+interface Context
+  extends Pick<
+      GroupContext,
+      | 'admission'
+      | 'clock'
+      | 'commitsRarely'
+      | 'consensus'
+      | 'counters'
+      | 'dataThread'
+      | 'dispatch'
+      | 'domain'
+      | 'group'
+      | 'hasGap'
+      | 'kernel'
+      | 'logger'
+      | 'needsLog'
+      | 'options'
+      | 'state'
+      | 'table'
+    >,
+    Omit<DestroysContext, 'window'> {
+  readonly sync: UnprotectedFlows;
+}
 
 const { seenReply, assured, dying } = ConntrackStatus;
 const warnIntervalMs = 60_000;
@@ -30,7 +50,7 @@ const sequenceAdjust = FlowAttribute.sequenceAdjustOriginal | FlowAttribute.sequ
 /** Kernel events to flow operations, on the active node only. */
 export class Capture {
   readonly admission: Admission;
-  readonly #context: CaptureContext;
+  readonly #context: Context;
   readonly window: CaptureWindow;
   readonly #lookups: FlowLookups;
   readonly #delayed: DelayedFlows;
@@ -38,7 +58,7 @@ export class Capture {
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   readonly #probe = new FlowKeyProbe();
 
-  constructor(context: CaptureContext) {
+  constructor(context: Context) {
     this.#context = context;
     this.admission = context.admission;
     this.window = new CaptureWindow(context);

@@ -3,7 +3,7 @@ import { Alarm } from '../../base/tasks.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { KeyQueue } from '../flows/key-queue.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 import type { Outbox } from './outbox.ts';
 
 /** The flows of one delay, oldest first. */
@@ -22,9 +22,11 @@ const tolerance = 0.02;
 const keysPerTurn = 4_096;
 const pageFlows = 500;
 
+type Context = Pick<GroupContext, 'clock' | 'dataThread' | 'dispatch'>;
+
 /** Flows in mode `delayed` that are too young to be replicated. One that closes in time costs no look-up and no log entry. */
 export class DelayedFlows {
-  readonly #context: TableContext;
+  readonly #context: Context;
   readonly #outbox: Outbox;
   readonly #lines = new Map<number, Line>();
   /** A forgotten note costs a look-up. */
@@ -34,7 +36,7 @@ export class DelayedFlows {
   /** When the page that the data thread works on was due; infinite without one. */
   #releasedDueMs = Number.POSITIVE_INFINITY;
 
-  constructor(context: TableContext, outbox: Outbox) {
+  constructor(context: Context, outbox: Outbox) {
     this.#outbox = outbox;
     this.#context = context;
     this.#alarm = new Alarm(context.clock, () => void this.#releaseDue());

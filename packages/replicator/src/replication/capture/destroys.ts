@@ -5,12 +5,12 @@ import type { ForeignDeletes } from '../ended/foreign-deletes.ts';
 import { LostAddresses } from '../ended/lost-addresses.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
 import { isSuspectDestroy } from '../kernel/entry-timeouts.ts';
 import type { CaptureWindow } from './capture-window.ts';
 
-export interface DestroysContext extends TableContext {
+export interface DestroysContext extends Pick<GroupContext, 'clock' | 'options' | 'table'> {
   readonly applier: Applier;
   readonly window: CaptureWindow;
   readonly foreignDeletes: ForeignDeletes;

@@ -6,19 +6,21 @@ import {
   FlowKeyProbe,
   type OperationWriter,
 } from '@raftwall/flow-table';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 
 interface Pending {
   readonly record: ExpectationRecord;
   readonly isGone: boolean;
 }
 
+type Context = Pick<GroupContext, 'counters' | 'options'>;
+
 /**
  * What helpers expect on the active node, until it is proposed in the next batch behind the flows of its window. What a
  * flow expects that is not replicated waits here until the flow is, or the expectation ends.
  */
 export class ExpectationCapture {
-  readonly #context: TableContext;
+  readonly #context: Context;
   readonly #isKnown: (master: FlowKeyFields) => boolean;
   readonly #probe = new FlowKeyProbe();
   /** To be proposed. */
@@ -29,7 +31,7 @@ export class ExpectationCapture {
   waiting = 0;
 
   /** @param isKnown whether the flow is in the table, or on its way there */
-  constructor(context: TableContext, isKnown: (master: FlowKeyFields) => boolean) {
+  constructor(context: Context, isKnown: (master: FlowKeyFields) => boolean) {
     this.#isKnown = isKnown;
     this.#context = context;
   }

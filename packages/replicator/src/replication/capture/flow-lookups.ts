@@ -1,15 +1,17 @@
 import type { FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
+
+type Context = Pick<GroupContext, 'clock' | 'counters' | 'dispatch' | 'kernel' | 'options'>;
 
 /** Flows whose events lack something that the log needs. They are looked up in batches, and a resync finds those beyond the limit. */
 export class FlowLookups {
-  readonly #context: TableContext;
+  readonly #context: Context;
   /** Oldest first. */
   readonly #waiting = new Map<string, { readonly flow: FlowFields; readonly sinceMs: number }>();
   #isRunning = false;
 
-  constructor(context: TableContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

@@ -1,7 +1,8 @@
 import { countBy } from '../../base/metrics.ts';
 import { Alarm, readEvents } from '../../base/tasks.ts';
 import { CaptureState, CommandKind, encodeCommand } from '../../cluster/log/command.ts';
-import type { CaptureParts } from './capture.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Capture } from './capture.ts';
 
 const retryMs = 100;
 
@@ -21,9 +22,17 @@ interface Moment {
   readonly index: number;
 }
 
+interface Context
+  extends Pick<
+    GroupContext,
+    'appliedIndex' | 'clock' | 'consensus' | 'counters' | 'group' | 'kernel' | 'options'
+  > {
+  readonly capture: Capture;
+}
+
 /** The active node's entry in the log that shows that it runs, and whether the log has the flows of its kernel. */
 export class Heartbeat {
-  readonly #context: CaptureParts;
+  readonly #context: Context;
   readonly #source: () => HeartbeatSource;
   readonly #alarm: Alarm;
   /** When the next one is due. */
@@ -37,7 +46,7 @@ export class Heartbeat {
   #isReading = false;
   #proposing = 0;
 
-  constructor(context: CaptureParts, source: () => HeartbeatSource) {
+  constructor(context: Context, source: () => HeartbeatSource) {
     this.#context = context;
     this.#source = source;
     this.#alarm = new Alarm(context.clock, () => this.check());

@@ -3,7 +3,7 @@ import type { Outcome } from '../../base/ports.ts';
 import { Alarm, pause } from '../../base/tasks.ts';
 import { refused } from '../../cluster/log/cluster-state.ts';
 import { type BatchCommand, CommandKind, encodeDeflated } from '../../cluster/log/command.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
 
 type Content = Pick<BatchCommand, 'operations' | 'generations' | 'revoked' | 'closed'>;
@@ -18,6 +18,11 @@ interface Batch {
   state: 'queued' | 'sent' | 'again';
 }
 
+type Context = Pick<
+  GroupContext,
+  'clock' | 'consensus' | 'counters' | 'dispatch' | 'group' | 'options'
+>;
+
 /** The batches of this node's epoch that are not applied yet. They are numbered, and each is sent until this node applies it. */
 export class Outbox {
   /** 0 while this node has none. */
@@ -27,7 +32,7 @@ export class Outbox {
   lastApplied = 0;
   /** In all of `batches`. */
   pendingFlows = 0;
-  readonly #context: TableContext;
+  readonly #context: Context;
   readonly #onProgress: () => void;
   readonly #alarm: Alarm;
   readonly #spare: PendingFlows[] = [];
@@ -35,7 +40,7 @@ export class Outbox {
   #isSubmitting = false;
 
   /** @param onProgress a batch is applied */
-  constructor(context: TableContext, onProgress: () => void) {
+  constructor(context: Context, onProgress: () => void) {
     this.#context = context;
     this.#onProgress = onProgress;
     this.#alarm = new Alarm(context.clock, () => this.#sendEach('again'));

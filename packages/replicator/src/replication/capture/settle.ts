@@ -1,9 +1,14 @@
 import { pause, readEvents, until } from '../../base/tasks.ts';
-import type { CaptureParts } from './capture.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Capture } from './capture.ts';
+
+interface Context extends Pick<GroupContext, 'clock' | 'kernel'> {
+  readonly capture: Capture;
+}
 
 /** Resolves with whether everything that happened in this kernel before the call is in the log, within about `timeoutMs`. */
 export async function settle(
-  { capture, kernel, clock }: CaptureParts,
+  { capture, kernel, clock }: Context,
   timeoutMs: number,
   readSilentChanges: () => Promise<void>,
 ): Promise<boolean> {
@@ -24,7 +29,7 @@ export async function settle(
 
 /** Like `settle`, but flows in mode `delayed` keep their delay. */
 export async function commitCaptured(
-  { capture, kernel, clock }: CaptureParts,
+  { capture, kernel, clock }: Context,
   timeoutMs: number,
 ): Promise<boolean> {
   await readEvents(kernel, clock);

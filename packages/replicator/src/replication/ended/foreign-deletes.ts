@@ -5,7 +5,9 @@ import type { NodeContext } from '../../cluster/log/node-context.ts';
 import { flowText } from '../flows/flow-text.ts';
 
 /** `programOf` names the program that has a netlink port id, if it still runs. */
-type Context = NodeContext & { readonly programOf: (portId: number) => string | null };
+interface Context extends Pick<NodeContext, 'clock' | 'counters' | 'events' | 'logger'> {
+  readonly programOf: (portId: number) => string | null;
+}
 type Outcome = 'replicated' | 'restored';
 
 interface Deletes {

@@ -6,7 +6,11 @@ import type { Domain } from '../flows/domain.ts';
 import type { RevokedKeys } from './revoked-keys.ts';
 
 /** What the hand-over and the expiry of revoked keys need of their traffic group. */
-export interface RevokedContext extends NodeContext {
+export interface RevokedContext
+  extends Pick<
+    NodeContext,
+    'appliedIndex' | 'clock' | 'consensus' | 'logger' | 'state' | 'table' | 'tasks'
+  > {
   readonly options: { readonly node: string };
   readonly group: string;
   readonly questions: Questions;

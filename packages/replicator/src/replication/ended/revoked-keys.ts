@@ -8,7 +8,8 @@ import { isOfMember, memberNumberOf } from '../data-thread/records/generation-cl
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 
-export interface RevokedKeysContext extends NodeContext {
+export interface RevokedKeysContext
+  extends Pick<NodeContext, 'appliedIndex' | 'clock' | 'state' | 'table'> {
   readonly options: ReplicatorOptions;
   readonly dataThread: DataThreadClient;
   /** A running dump may still show the flow. */

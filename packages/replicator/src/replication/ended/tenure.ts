@@ -7,7 +7,8 @@ import type { GroupState } from '../../cluster/log/cluster-state.ts';
 import type { NodeContext } from '../../cluster/log/node-context.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 
-export interface TenureContext extends NodeContext {
+export interface TenureContext
+  extends Pick<NodeContext, 'appliedIndex' | 'state' | 'table' | 'wake'> {
   readonly options: ReplicatorOptions;
   readonly group: string;
   readonly isOwnRow: (slot: number) => boolean;

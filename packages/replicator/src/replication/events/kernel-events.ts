@@ -1,19 +1,31 @@
 import { type ExpectationFields, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { KernelEventKind } from '../../base/ports.ts';
-import type { CaptureParts } from '../capture/capture.ts';
+import type { Capture } from '../capture/capture.ts';
 import { DataEvent, withheld } from '../data-thread/messages/channel.ts';
 import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
+import type { ForeignDeletes } from '../ended/foreign-deletes.ts';
 import { replyProbeOf, sameReply } from '../flows/flow-place.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Applier } from '../inject/applier.ts';
 import { isRenewedElsewhere, isSuspectDestroy, outlives } from '../kernel/entry-timeouts.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
 import type { OwnerChanges } from '../relay/owner-changes.ts';
 import type { Reconciler } from '../resync/reconciler.ts';
+import type { UnprotectedFlows } from '../sync-mode/unprotected-flows.ts';
 
-interface Context extends CaptureParts {
+interface Context
+  extends Pick<
+    GroupContext,
+    'domain' | 'hasGap' | 'isForwarding' | 'isMaster' | 'options' | 'revoked' | 'table'
+  > {
+  readonly applier: Applier;
+  readonly capture: Capture;
+  readonly foreignDeletes: ForeignDeletes;
+  readonly sync: UnprotectedFlows;
   readonly reconciler: Reconciler;
   readonly forwarders: Forwarders;
   readonly ownerChanges: OwnerChanges;

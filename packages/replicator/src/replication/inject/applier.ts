@@ -9,7 +9,7 @@ import type { InjectionMode } from '../../base/ports.ts';
 import type { RecordWriter } from '../data-thread/messages/record-list.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 import { EntryTimeouts } from '../kernel/entry-timeouts.ts';
 import { ExpectationInjector } from './expectation-injector.ts';
 import { RetryQueue } from './retry-queue.ts';
@@ -20,6 +20,25 @@ type Finding = 'dumped' | 'movedHere' | 'expiring' | 'movedAway';
 
 /** After so many rows with a finding, the log's changes have their turn again. */
 const findingsPerTurn = 5_000;
+
+type Context = Pick<
+  GroupContext,
+  | 'admission'
+  | 'appliedIndex'
+  | 'clock'
+  | 'counters'
+  | 'dataThread'
+  | 'dispatch'
+  | 'domain'
+  | 'errnoName'
+  | 'isForwarding'
+  | 'options'
+  | 'requestResync'
+  | 'revoked'
+  | 'room'
+  | 'steering'
+  | 'table'
+>;
 
 /** Sends rows to the data thread's planner in order, and knows how far this kernel has followed the log. It chooses no command. */
 export class Applier {
@@ -32,7 +51,7 @@ export class Applier {
   enqueued = 0;
   /** This kernel may lack rows that nobody has queued. So an empty queue does not show that it is in sync. */
   isBehind = false;
-  readonly #context: TableContext;
+  readonly #context: Context;
   /** An operator's deletes, which a MASTER follows too. */
   readonly #revokedEnds: EndQueue;
   readonly #retries: RetryQueue;
@@ -51,7 +70,7 @@ export class Applier {
   #queuedAtMs = Number.POSITIVE_INFINITY;
   #sentQueuedAtMs = Number.POSITIVE_INFINITY;
 
-  constructor(context: TableContext) {
+  constructor(context: Context) {
     const mode = (): InjectionMode => this.#mode;
     const write = (page: RecordWriter): Promise<Int32Array> =>
       context.dataThread.write(page, this.timeouts.outageSeconds);

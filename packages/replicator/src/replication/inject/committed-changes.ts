@@ -3,11 +3,26 @@ import type { LocalDisk } from '../../base/ports.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 import { isRenewedElsewhere } from '../kernel/entry-timeouts.ts';
 import type { Applier } from './applier.ts';
 
-type Context = TableContext & { readonly applier: Applier; readonly disk?: LocalDisk };
+interface Context
+  extends Pick<
+    GroupContext,
+    | 'appliedIndex'
+    | 'domain'
+    | 'group'
+    | 'isReady'
+    | 'options'
+    | 'replayedUntil'
+    | 'state'
+    | 'table'
+    | 'tenure'
+  > {
+  readonly applier: Applier;
+  readonly disk?: LocalDisk | undefined;
+}
 
 /** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s, and a commit follows within a second. */
 const expiredSecondsMax = 23;

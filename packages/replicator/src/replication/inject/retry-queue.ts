@@ -1,23 +1,25 @@
 import { FlowKeyProbe } from '@raftwall/flow-table';
 import { Alarm } from '../../base/tasks.ts';
 import { SlotFlag } from '../flows/local-flag.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 
 const retryMs = 200;
 /** By then the active node has decided a conflict, and an unanswered handshake no longer keeps its NAT port. */
 const triesMax = 8;
 const rowsMax = 4_096;
 
+type Context = Pick<GroupContext, 'clock' | 'table'>;
+
 /** The rows that an entry or a pending record keeps out of the kernel. They are written again, and beyond the limits left to a resync. */
 export class RetryQueue {
   /** The kernel is in sync up to this log index at most. */
   index = Number.POSITIVE_INFINITY;
-  readonly #context: TableContext;
+  readonly #context: Context;
   readonly #rows = new Map<string, { key: FlowKeyProbe; index: number; tries: number }>();
   readonly #alarm: Alarm;
 
   /** @param onChecked `index` may have moved */
-  constructor(context: TableContext, enqueue: (slot: number) => void, onChecked: () => void) {
+  constructor(context: Context, enqueue: (slot: number) => void, onChecked: () => void) {
     this.#context = context;
     this.#alarm = new Alarm(context.clock, () => {
       this.#retry(enqueue);

@@ -8,10 +8,24 @@ import { Reason, RowNote } from '../data-thread/planner/plan-facts.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { KeyQueue } from '../flows/key-queue.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 import type { RetryQueue } from './retry-queue.ts';
 
-export interface InjectContext extends TableContext {
+export interface InjectContext
+  extends Pick<
+    GroupContext,
+    | 'appliedIndex'
+    | 'counters'
+    | 'dataThread'
+    | 'domain'
+    | 'errnoName'
+    | 'isForwarding'
+    | 'options'
+    | 'revoked'
+    | 'room'
+    | 'steering'
+    | 'table'
+  > {
   readonly retries: RetryQueue;
   readonly mode: () => InjectionMode;
   /** Takes the page to the planner, and empties it at once. */

@@ -6,19 +6,24 @@ import {
 } from '../../cluster/calls/messages.ts';
 import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { packFlows } from '../flows/packed-flows.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 import { quietMsMax } from './forwarding.ts';
 
 const intervalMs = 2_000;
 
+type Context = Pick<
+  GroupContext,
+  'clock' | 'consensus' | 'counters' | 'group' | 'newId' | 'options' | 'state'
+>;
+
 /** Lets the active node of a group know which standbys forward its flows. They send reports without flows. */
 export class Forwarders {
   readonly members = new Set<string>();
-  readonly #context: TableContext;
+  readonly #context: Context;
   #sentAtMs = Number.NEGATIVE_INFINITY;
   #receivedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: TableContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

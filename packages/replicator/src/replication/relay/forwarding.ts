@@ -1,8 +1,9 @@
 import type { Activity } from '../../base/ports.ts';
 import { policyOf } from '../../cluster/role/modes/policies.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 
-interface Context extends TableContext {
+interface Context
+  extends Pick<GroupContext, 'clock' | 'group' | 'kernel' | 'options' | 'steering'> {
   readonly activity: Activity;
   /** Whether this node is MASTER of another group, whose packets the kernel counts too. */
   readonly isMasterBeside: (group: string) => boolean;

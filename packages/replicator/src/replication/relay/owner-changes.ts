@@ -15,24 +15,33 @@ import {
   PeerMessageKind,
 } from '../../cluster/calls/messages.ts';
 import { activeOf } from '../../cluster/role/state.ts';
-import type { CaptureParts } from '../capture/capture.ts';
+import type { Capture } from '../capture/capture.ts';
 import { DataEvent } from '../data-thread/messages/channel.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
+import type { GroupContext } from '../group-context.ts';
 
 const operationsMax = 80;
+
+interface Context
+  extends Pick<
+    GroupContext,
+    'consensus' | 'dataThread' | 'group' | 'kernel' | 'options' | 'state' | 'steering' | 'table'
+  > {
+  readonly capture: Capture;
+}
 
 /**
  * Brings a steering owner's expectations, and the deletes of its operator, to the active node. That makes them in its own kernel and logs them.
  * If a message is lost, the owner's next resync reports the expectation again, or restores the flow.
  */
 export class OwnerChanges {
-  readonly #context: CaptureParts;
+  readonly #context: Context;
   readonly #writer = new OperationWriter();
   readonly #row = new FlowRecord();
 
-  constructor(context: CaptureParts) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

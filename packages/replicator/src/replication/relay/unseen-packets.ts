@@ -1,8 +1,10 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
-import type { CaptureParts } from '../capture/capture.ts';
+import type { Capture } from '../capture/capture.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { hasUnacknowledgedData, isOpenTcp } from '../flows/tcp-tracking.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Applier } from '../inject/applier.ts';
 import {
   expiringSeconds,
   graceSeconds,
@@ -16,13 +18,18 @@ const driftSecondsMax = 30;
 /** The next dump comes within this time. */
 const dumpSecondsMax = 25;
 
+interface Context extends Pick<GroupContext, 'consensus' | 'table'> {
+  readonly applier: Applier;
+  readonly capture: Capture;
+}
+
 /** Renews the active node's entries that would expire only because their packets pass other firewalls (ADR 16). */
 export class UnseenPackets {
-  readonly #context: CaptureParts;
+  readonly #context: Context;
   readonly #hasLostReporter: boolean;
 
   /** One for each dump. */
-  constructor(context: CaptureParts, { members }: Forwarders) {
+  constructor(context: Context, { members }: Forwarders) {
     const reachable = context.consensus.status().members.filter((it) => it.reachable);
     const lost = [...members].filter((id) => !reachable.some((it) => it.id === id));
     for (const id of lost) members.delete(id);

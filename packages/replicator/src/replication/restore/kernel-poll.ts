@@ -16,15 +16,17 @@ export interface PollAnswer {
   readonly savedWallMs: number;
 }
 
+type Context = Pick<NodeContext, 'clock' | 'consensus' | 'state'>;
+
 /** Asks the other firewalls whether their running kernels have the flows. It needs no quorum. */
 export class KernelPoll {
   readonly #node: string;
-  readonly #context: NodeContext;
+  readonly #context: Context;
   readonly #own: () => PollAnswer;
   /** By firewall: its last answer. */
   readonly #answers = new Map<string, PollAnswer & { readonly untilMs: number }>();
 
-  constructor(node: string, context: NodeContext, own: () => PollAnswer) {
+  constructor(node: string, context: Context, own: () => PollAnswer) {
     this.#node = node;
     this.#context = context;
     this.#own = own;

@@ -1,12 +1,27 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { TcpState } from '@raftwall/netlink/constants';
 import type { LocalDisk, RestoreRecord } from '../../base/ports.ts';
-import type { RestoreStatus } from '../../views/status.ts';
 import { stageOf } from '../flows/flow-progress.ts';
 import type { EntryTimeouts } from '../kernel/entry-timeouts.ts';
 
 /** The longest outage of all firewalls after which flows are restored. TCP gives up at about that time. */
 export const restoreWithinSecondsDefault = 900;
+
+/** Whether this firewall wrote its stored flows to the kernel when it booted. */
+export interface RestoreStatus {
+  readonly outcome:
+    | 'running'
+    | 'restored'
+    | 'not-needed'
+    | 'off'
+    | 'too-old'
+    | 'clock'
+    | 'no-record'
+    | 'failed';
+  readonly flows: number;
+  readonly outageSeconds: number | null;
+  readonly description: string;
+}
 
 /** The two sources of a restore, by their times in the stamp: the stored table, and the flows that a lone MASTER has saved. */
 export type Source = 'synced' | 'saved';

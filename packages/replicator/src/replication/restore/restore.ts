@@ -1,13 +1,15 @@
 import type { ReplicatorOptions } from '../../base/options.ts';
 import type { LocalDisk } from '../../base/ports.ts';
+import type { Turns } from '../../base/tasks.ts';
 import { pause } from '../../base/tasks.ts';
 import { policyOf } from '../../cluster/role/modes/policies.ts';
 import type { RestorePhase } from '../../cluster/role/state.ts';
-import type { RestoreStatus } from '../../views/status.ts';
-import type { FirewallContext } from '../../wiring/group/group-parts.ts';
-import type { TrafficGroup } from '../../wiring/group/traffic-group.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { HooksWatch } from '../kernel/hooks-watch.ts';
 import { KernelPoll } from './kernel-poll.ts';
+import type { RestoreStatus } from './outage.ts';
 import { notRestored, outageSecondsOf, restored } from './outage.ts';
+import type { RestoredGroup } from './restored-group.ts';
 import { RestoredRows } from './restored-rows.ts';
 import { SavedFlows } from './saved-flows.ts';
 import { writeSavedFlows } from './saved-restore.ts';
@@ -23,6 +25,27 @@ const machineMsMax = 15_000;
 const machinePollMs = 250;
 const triesMax = 5;
 
+interface Context
+  extends Pick<
+    GroupContext,
+    | 'appliedIndex'
+    | 'clock'
+    | 'consensus'
+    | 'counters'
+    | 'dataThread'
+    | 'events'
+    | 'kernel'
+    | 'logger'
+    | 'replayedUntil'
+    | 'selectors'
+    | 'state'
+    | 'table'
+    | 'wake'
+  > {
+  readonly hooksWatch: HooksWatch;
+  readonly rounds: Turns;
+}
+
 /** Writes the stored flows to the kernel after a boot, if no running kernel has them (ADR 12). */
 export class Restore {
   readonly stamps: StampKeeper;
@@ -32,17 +55,17 @@ export class Restore {
   /** null if this run of the daemon does not follow a boot. */
   status: RestoreStatus | null = null;
   readonly #options: ReplicatorOptions;
-  readonly #context: FirewallContext;
+  readonly #context: Context;
   readonly #disk: LocalDisk;
-  readonly #groups: readonly TrafficGroup[];
+  readonly #groups: readonly RestoredGroup[];
   readonly #stored: StoredFlows;
   #onCheck: (() => void) | null = null;
 
   constructor(
     options: ReplicatorOptions,
-    context: FirewallContext,
+    context: Context,
     disk: LocalDisk,
-    groups: readonly TrafficGroup[],
+    groups: readonly RestoredGroup[],
   ) {
     this.#options = options;
     this.#context = context;
@@ -135,7 +158,7 @@ export class Restore {
 
   /** The table has the flows of the firewall that forwards. A drained node counts too. */
   get #isInSync(): boolean {
-    const isCurrent = ({ role, gap, state }: TrafficGroup): boolean =>
+    const isCurrent = ({ role, gap, state }: RestoredGroup): boolean =>
       state.hasQuorum &&
       (role.name === 'active'
         ? gap === 0

@@ -19,7 +19,8 @@ import { isEstablishedTcp } from '../kernel/entry-timeouts.ts';
 import { FlowKeyList } from '../resync/flow-key-list.ts';
 import { secondsAfter } from './outage.ts';
 
-export interface RestoredRowsDependencies extends NodeContext {
+export interface RestoredRowsDependencies
+  extends Pick<NodeContext, 'clock' | 'counters' | 'state' | 'table'> {
   readonly kernel: KernelView;
   readonly appliers: readonly Applier[];
   readonly applierOf: (flow: FlowFields) => Applier | undefined;

@@ -4,17 +4,23 @@ import type { ReplicatorOptions } from '../../base/options.ts';
 import type { MasterStore, SavedPage, Stamp, TenureRecords } from '../../base/ports.ts';
 import { pause, Turns } from '../../base/tasks.ts';
 import { policyOf } from '../../cluster/role/modes/policies.ts';
-import type { FirewallContext } from '../../wiring/group/group-parts.ts';
-import type { TrafficGroup } from '../../wiring/group/traffic-group.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { RestoredGroup } from './restored-group.ts';
 import { type Dump, SavedFile } from './saved-file.ts';
 import { flowsPage, type SavedState, tenuresPage } from './saved-pages.ts';
 import type { StampKeeper } from './stamp.ts';
 
-export interface SavedFlowsDependencies extends FirewallContext {
+export interface SavedFlowsDependencies
+  extends Pick<
+    GroupContext,
+    'appliedIndex' | 'clock' | 'counters' | 'kernel' | 'logger' | 'selectors' | 'table'
+  > {
+  /** The resyncs of all groups take these turns. */
+  readonly rounds: Turns;
   readonly store: MasterStore;
   readonly stamps: StampKeeper;
-  readonly groups: readonly TrafficGroup[];
+  readonly groups: readonly RestoredGroup[];
   readonly isInSync: () => boolean;
   /** The file is still needed as the last boot has left it. */
   readonly isRestoring: () => boolean;
@@ -132,7 +138,7 @@ export class SavedFlows {
 
   #storeTenures(): void {
     const { store, groups } = this.#dependencies;
-    const isStored = ({ name, parts: { tenure } }: TrafficGroup): boolean =>
+    const isStored = ({ name, parts: { tenure } }: RestoredGroup): boolean =>
       !tenure.isKnown || tenure.record === this.#storedTenures[name];
     if (groups.every(isStored)) return;
     this.#storedTenures = this.#tenures;

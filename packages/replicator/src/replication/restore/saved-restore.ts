@@ -1,11 +1,11 @@
 import { FlowAttribute, FlowRecord, type FlowTable } from '@raftwall/flow-table';
 import type { RestoreRecord } from '../../base/ports.ts';
-import type { FirewallContext } from '../../wiring/group/group-parts.ts';
-import type { TrafficGroup } from '../../wiring/group/traffic-group.ts';
 import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { RecordWriter } from '../data-thread/messages/record-list.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
+import type { GroupContext } from '../group-context.ts';
 import { secondsAfter } from './outage.ts';
+import type { RestoredGroup } from './restored-group.ts';
 
 const pageRows = 250;
 
@@ -13,8 +13,8 @@ const pageRows = 250;
 export async function writeSavedFlows(
   flows: FlowTable,
   outageSeconds: number,
-  groups: readonly TrafficGroup[],
-  { dataThread, selectors }: FirewallContext,
+  groups: readonly RestoredGroup[],
+  { dataThread, selectors }: Pick<GroupContext, 'dataThread' | 'selectors'>,
 ): Promise<Pick<RestoreRecord, 'written' | 'ended'>> {
   const counts = { written: 0, ended: 0 };
   const page = new RecordWriter();

@@ -1,6 +1,6 @@
 import type { ReplicatorOptions } from '../../base/options.ts';
 import type { LocalDisk } from '../../base/ports.ts';
-import type { RestoreStatus } from '../../views/status.ts';
+import type { RestoreStatus } from './outage.ts';
 import { notRestored, refusalOf, restoreWithinSecondsDefault, type Source } from './outage.ts';
 import type { SavedState } from './saved-pages.ts';
 

@@ -10,6 +10,7 @@ import { entryDifference } from '../flows/flow-difference.ts';
 import { sameKey } from '../flows/flow-place.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import type { GroupContext } from '../group-context.ts';
 import { isEstablishedTcp, isTimed } from '../kernel/entry-timeouts.ts';
 import type { UnseenPackets } from '../relay/unseen-packets.ts';
 import type { DeadlineMemory } from './deadline-memory.ts';
@@ -23,7 +24,9 @@ import type { UnansweredFlows } from './unanswered-flows.ts';
  */
 export type Extensions = 'all' | 'rest' | 'none';
 
-interface ActiveScanContext extends ScanContext {
+interface ActiveScanContext
+  extends ScanContext,
+    Pick<GroupContext, 'admission' | 'hasGap' | 'hasLostTraffic' | 'room'> {
   /** null unless standbys forward too. */
   readonly unseen: UnseenPackets | null;
   readonly deadlines: DeadlineMemory;

@@ -7,18 +7,28 @@ import {
   FlowRecord,
 } from '@raftwall/flow-table';
 import { KernelEventKind } from '../../base/ports.ts';
-import type { CaptureParts } from '../capture/capture.ts';
+import type { Capture } from '../capture/capture.ts';
 import {
   type ExpectationDifference,
   expectationDifference,
   isInactive,
   mayHaveExpired,
 } from '../flows/expectation-difference.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Applier } from '../inject/applier.ts';
 import type { OwnerChanges } from '../relay/owner-changes.ts';
 import type { DifferenceList } from './difference-list.ts';
 import { ExpectationPoll } from './expectation-poll.ts';
 
-type Context = CaptureParts & { readonly ownerChanges: OwnerChanges };
+interface Context
+  extends Pick<
+    GroupContext,
+    'clock' | 'group' | 'kernel' | 'logger' | 'mayClean' | 'selectors' | 'state' | 'table'
+  > {
+  readonly applier: Applier;
+  readonly capture: Capture;
+  readonly ownerChanges: OwnerChanges;
+}
 
 /** Events that are remembered for one dump. The next comparison corrects what the others have outdated. */
 const touchedMax = 65_536;

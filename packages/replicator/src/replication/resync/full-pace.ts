@@ -1,5 +1,5 @@
 import { fullPauseMsPerEntry } from '../../base/options.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 import type { Scan, Truth } from './scan.ts';
 
 const pauseSecondsMax = 600;
@@ -9,9 +9,11 @@ const lookupCost = 3;
 const pausesAtRest = 6;
 const restPollMs = 1_000;
 
+type Context = Pick<GroupContext, 'clock' | 'counters' | 'kernel' | 'options'>;
+
 /** Decides whether a periodic resync reads the whole kernel. With a large table, most only check the flows that are near their deadline. */
 export class FullPace {
-  readonly #context: TableContext;
+  readonly #context: Context;
   #dueMs = 0;
   #dropsSeen = 0;
   #isDoubted = false;
@@ -19,7 +21,7 @@ export class FullPace {
   #restUntilMs = 0;
   #changesSeen = '';
 
-  constructor(context: TableContext) {
+  constructor(context: Context) {
     this.#context = context;
   }
 

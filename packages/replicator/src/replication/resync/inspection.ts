@@ -6,18 +6,21 @@ import { stageOf } from '../flows/flow-progress.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import { checksWindows, isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import type { GroupContext } from '../group-context.ts';
 import { outlives } from '../kernel/entry-timeouts.ts';
 import { DifferenceKind, DifferenceList } from './difference-list.ts';
 import { Scan, type ScanContext } from './scan.ts';
 
+interface Context extends ScanContext, Pick<GroupContext, 'tenure'> {
+  /** For a MASTER that cannot become active: its entries need their real timeouts all the same. */
+  readonly endsExtensions: boolean;
+}
+
 /** Differences that are remembered by name. */
 const foundMax = 4_000;
 
-/**
- * A scan that repairs neither side. It lists the differences for `verify`, and notes the rows that the kernel lacks for a promotion.
- * `endsExtensions` is for a MASTER that cannot become active: its entries need their real timeouts all the same.
- */
-export class Inspection extends Scan<ScanContext & { readonly endsExtensions: boolean }> {
+/** A scan that repairs neither side. It lists the differences for `verify`, and notes the rows that the kernel lacks for a promotion. */
+export class Inspection extends Scan<Context> {
   readonly found = new DifferenceList(foundMax);
 
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {

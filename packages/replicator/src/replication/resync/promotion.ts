@@ -1,10 +1,30 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { TimeSlice } from '../../base/time-slice.ts';
-import type { CaptureParts } from '../capture/capture.ts';
+import type { Capture } from '../capture/capture.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Applier } from '../inject/applier.ts';
 import type { Reconciler } from './reconciler.ts';
 
-type Context = CaptureParts & { readonly reconciler: Reconciler };
+interface Context
+  extends Pick<
+    GroupContext,
+    | 'appliedIndex'
+    | 'clock'
+    | 'hasGap'
+    | 'isMaster'
+    | 'isOwnRow'
+    | 'logger'
+    | 'replayedUntil'
+    | 'room'
+    | 'state'
+    | 'table'
+    | 'tenure'
+  > {
+  readonly applier: Applier;
+  readonly capture: Capture;
+  readonly reconciler: Reconciler;
+}
 
 /** Of one turn of the loop: heartbeats and timers wait meanwhile. */
 const sliceMs = 5;

@@ -1,8 +1,26 @@
-import type { CaptureParts } from '../capture/capture.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Applier } from '../inject/applier.ts';
 import type { Purpose, Reconciler } from './reconciler.ts';
 import { mayDeleteCopies } from './standby-scan.ts';
 
-type Context = CaptureParts & { readonly reconciler: Reconciler };
+interface Context
+  extends Pick<
+    GroupContext,
+    | 'clock'
+    | 'consensus'
+    | 'group'
+    | 'hasGap'
+    | 'isForwarding'
+    | 'isReady'
+    | 'logger'
+    | 'mayClean'
+    | 'options'
+    | 'room'
+    | 'state'
+  > {
+  readonly applier: Applier;
+  readonly reconciler: Reconciler;
+}
 
 /** The active node's interval is a third of the shortest timeout. */
 const activePausesMax = 2;

@@ -2,10 +2,12 @@ import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import type { ProxySockets } from '../../base/ports.ts';
 import { readEvents, type Turns } from '../../base/tasks.ts';
 import { TimeSlice } from '../../base/time-slice.ts';
-import type { CaptureParts } from '../capture/capture.ts';
+import type { Capture } from '../capture/capture.ts';
 import type { Role } from '../data-thread/planner/plan-facts.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Applier } from '../inject/applier.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
 import { UnseenPackets } from '../relay/unseen-packets.ts';
 import { ActiveScan, type Extensions } from './active-scan.ts';
@@ -30,12 +32,42 @@ export interface ReconcileResult extends ResyncCounts {
   readonly found?: DifferenceList;
 }
 
-interface Context extends CaptureParts {
+interface Context
+  extends Pick<
+    GroupContext,
+    | 'admission'
+    | 'appliedIndex'
+    | 'clock'
+    | 'consensus'
+    | 'counters'
+    | 'dataThread'
+    | 'dispatch'
+    | 'domain'
+    | 'events'
+    | 'group'
+    | 'hasGap'
+    | 'hasLostTraffic'
+    | 'isForwarding'
+    | 'isReady'
+    | 'kernel'
+    | 'logger'
+    | 'mayClean'
+    | 'options'
+    | 'publish'
+    | 'revoked'
+    | 'room'
+    | 'selectors'
+    | 'state'
+    | 'table'
+    | 'tenure'
+  > {
+  readonly applier: Applier;
+  readonly capture: Capture;
   /** The scans of all traffic groups run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
   readonly expectations: ExpectationComparison;
   readonly forwarders: Forwarders;
-  readonly proxySockets?: ProxySockets;
+  readonly proxySockets?: ProxySockets | undefined;
   /** Called when a scan begins. */
   readonly observe: (truth: Truth) => DumpObserver;
 }

@@ -1,4 +1,4 @@
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 
 /** The reasons that are not plain words themselves. */
 const reasons: ReadonlyMap<string, string> = new Map([
@@ -29,7 +29,10 @@ export interface ResyncCounts {
 }
 
 /** Counts a finished resync, and logs it unless it is routine. */
-export function reportResync(context: TableContext, result: ResyncCounts): void {
+export function reportResync(
+  context: Pick<GroupContext, 'counters' | 'events' | 'group' | 'logger'>,
+  result: ResyncCounts,
+): void {
   const { counters, logger, events, group } = context;
   const { reason, created, updated, deleted } = result;
   const details = { reason, created, updated, deleted, durationMs: Math.round(result.durationMs) };

@@ -9,12 +9,14 @@ import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import type { KernelEntryCursor, PageReader } from '../../base/ports.ts';
 import { readEvents } from '../../base/tasks.ts';
 import type { TimeSlice } from '../../base/time-slice.ts';
-import type { CaptureParts } from '../capture/capture.ts';
+import type { Capture } from '../capture/capture.ts';
 import { sameKey } from '../flows/flow-place.ts';
 import type { KeyMemory } from '../flows/key-memory.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
 import { checksWindows } from '../flows/tcp-tracking.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Applier } from '../inject/applier.ts';
 import { FlowKeyList } from './flow-key-list.ts';
 
 /** The authoritative side: the active node's `kernel`, a standby's `table`, or `none` if differences are only noted. */
@@ -28,7 +30,22 @@ export interface DumpObserver {
   onEnd(): void;
 }
 
-export interface ScanContext extends CaptureParts {
+export interface ScanContext
+  extends Pick<
+    GroupContext,
+    | 'appliedIndex'
+    | 'clock'
+    | 'counters'
+    | 'domain'
+    | 'kernel'
+    | 'logger'
+    | 'options'
+    | 'revoked'
+    | 'selectors'
+    | 'table'
+  > {
+  readonly applier: Applier;
+  readonly capture: Capture;
   /** The flows that have had an event since the scan began. */
   readonly touched: KeyMemory;
   readonly slice: TimeSlice;

@@ -1,5 +1,4 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import type { CaptureParts } from '../capture/capture.ts';
 import type { Decision } from '../data-thread/planner/decision.ts';
 import { plan } from '../data-thread/planner/plan.ts';
 import { Reason, type Role } from '../data-thread/planner/plan-facts.ts';
@@ -7,11 +6,25 @@ import { entryDifference } from '../flows/flow-difference.ts';
 import { KeyQueue } from '../flows/key-queue.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
+import type { GroupContext } from '../group-context.ts';
+import type { Applier } from '../inject/applier.ts';
 import { outlives } from '../kernel/entry-timeouts.ts';
 import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
 
+interface StandbyFacts
+  extends Pick<
+    GroupContext,
+    'consensus' | 'group' | 'isForwarding' | 'isReady' | 'options' | 'state'
+  > {
+  readonly applier: Applier;
+}
+
+interface Context extends ScanContext, StandbyFacts, Pick<GroupContext, 'mayClean'> {
+  readonly role: Role;
+}
+
 /** A ready standby has every flow of the active node as a row or a pending record. Any other copy is over, and a move would bring it back. */
-export function mayDeleteCopies(context: CaptureParts): boolean {
+export function mayDeleteCopies(context: StandbyFacts): boolean {
   const { applier, consensus, state, group, options, isReady, isForwarding } = context;
   const { node, promoted, released } = state.group(group);
   const followsOther = promoted && !released && node !== options.node;
@@ -23,7 +36,7 @@ export function mayDeleteCopies(context: CaptureParts): boolean {
  * A standby's resync, which also hands over the flows that only it has. It only marks keys: if the planner would do something about a dumped
  * entry, the data thread looks that entry up and plans again.
  */
-export class StandbyScan extends Scan<ScanContext & { readonly role: Role }> {
+export class StandbyScan extends Scan<Context> {
   /** Assumes that there is no pending record, so some keys are queued without need. */
   readonly #wanted = {
     reason: 0,

@@ -5,9 +5,9 @@ import { readEvents } from '../../base/tasks.ts';
 import { WaitingList } from '../../base/waiting-list.ts';
 import { KeyMemory } from '../flows/key-memory.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
-import type { TableContext } from '../group-context.ts';
+import type { GroupContext } from '../group-context.ts';
 
-type Context = Pick<TableContext, 'kernel' | 'clock' | 'logger' | 'counters'>;
+type Context = Pick<GroupContext, 'kernel' | 'clock' | 'logger' | 'counters'>;
 
 const Note = { counted: 1, new: 2 } as const;
 const flowsRemembered = 1 << 17;

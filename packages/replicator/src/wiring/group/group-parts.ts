@@ -12,7 +12,7 @@ import type { CensusDependencies } from '../../health/coverage/census.ts';
 import type { ProbeBudget } from '../../health/path-checks/probe-budget.ts';
 import { CarriedFlows } from '../../health/traffic/carried-flows.ts';
 import type { UnrepliedCandidates } from '../../health/traffic/unreplied-candidates.ts';
-import { Capture, type CaptureParts } from '../../replication/capture/capture.ts';
+import { Capture } from '../../replication/capture/capture.ts';
 import type { DataThreadClient } from '../../replication/data-thread/client.ts';
 import type { ForeignDeletes } from '../../replication/ended/foreign-deletes.ts';
 import { RevokedKeys } from '../../replication/ended/revoked-keys.ts';
@@ -22,6 +22,7 @@ import { Admission } from '../../replication/flows/admission.ts';
 import { Domain } from '../../replication/flows/domain.ts';
 import type { GroupSelectors } from '../../replication/flows/group-selectors.ts';
 import type { ReplicationRules } from '../../replication/flows/replication-rules.ts';
+import type { GroupContext } from '../../replication/group-context.ts';
 import { Applier } from '../../replication/inject/applier.ts';
 import { CommittedChanges } from '../../replication/inject/committed-changes.ts';
 import { Room } from '../../replication/kernel/capacity.ts';
@@ -74,7 +75,9 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
 }
 
 /** The parts that move the flows of one traffic group. */
-export interface GroupParts extends CaptureParts {
+export interface GroupParts extends GroupContext {
+  readonly applier: Applier;
+  readonly capture: Capture;
   readonly changes: CommittedChanges;
   readonly kernelEvents: KernelEvents;
   readonly reconciler: Reconciler;
@@ -103,69 +106,130 @@ export interface RolePort extends Pick<TenureContext, 'vipStamps' | 'followsVips
   readonly observeDump: (truth: Truth) => DumpObserver;
 }
 
+/** @param parts they are made after their context */
+function makeGroupContext(
+  group: string,
+  options: ReplicatorOptions,
+  firewall: FirewallContext,
+  role: RolePort,
+  parts: () => GroupParts,
+): GroupContext {
+  const { selectors, table } = firewall;
+  const position = options.groups.findIndex(({ name }) => name === group);
+  const isOwnRow = (slot: number): boolean => selectors.indexOfRow(table, slot) === position;
+  const basics = { ...firewall, ...role, options, group, isOwnRow };
+  return {
+    ...basics,
+    tenure: new Tenure(basics),
+    revoked: new RevokedKeys({
+      ...basics,
+      onRevoked: (flow) => parts().reconciler.noteEvent(flow),
+    }),
+    isMaster: () => role.activity.mastering,
+    domain: new Domain(options.domain, (flow) => selectors.isIn(group, flow)),
+    admission: new Admission(options.capture, firewall.rules),
+    room: new Room(options.room, firewall.kernel),
+    isForwarding: () => isRelaying(options, role) && parts().forwarding.isOn,
+    requestResync: (reason) => parts().schedule.request(reason),
+  };
+}
+
+function isRelaying({ applier }: ReplicatorOptions, role: RolePort): boolean {
+  return role.isBackup() && applier.writesKernel;
+}
+
+/** Each part gets the group's context, of which its `Context` type picks some fields, and the other parts that it uses. */
 export function makeGroupParts(
   group: string,
   options: ReplicatorOptions,
   firewall: FirewallContext,
   role: RolePort,
 ): GroupParts {
-  const { node, replication } = options;
-  const isRelaying = (): boolean => role.isBackup() && options.applier.writesKernel;
-  const { selectors, table } = firewall;
-  const position = options.groups.findIndex(({ name }) => name === group);
-  const isOwnRow = (slot: number): boolean => selectors.indexOfRow(table, slot) === position;
-  const basics = { ...firewall, ...role, options, group, isOwnRow };
-  const onRevoked = (flow: FlowFields): void => reconciler.noteEvent(flow);
-  const context = {
-    ...basics,
-    tenure: new Tenure(basics),
-    revoked: new RevokedKeys({ ...basics, onRevoked }),
-    isMaster: (): boolean => role.activity.mastering,
-    domain: new Domain(options.domain, (flow) => firewall.selectors.isIn(group, flow)),
-    admission: new Admission(options.capture, firewall.rules),
-    room: new Room(options.room, firewall.kernel),
-    isForwarding: (): boolean => isRelaying() && forwarding.isOn,
-    notePacket: () => isRelaying() && forwarding.notePacket() && firewall.publish(),
-    requestResync: (reason: string): void => schedule.request(reason),
-    onUnnotedLoss: (): void => promotion.forget(),
-  };
+  const { foreignDeletes, sync, isMasterBeside, rounds, proxySockets, disk } = firewall;
+  const { activity } = role;
+  const context = makeGroupContext(group, options, firewall, role, () => parts);
   const applier = new Applier(context);
-  const capture = new Capture({ ...context, applier });
-  const both = { ...context, applier, capture, forwarders: new Forwarders(context) };
-  const forwarding: Forwarding = new Forwarding(both);
-  const carried = new CarriedFlows(replication?.asymmetric ?? false, {
-    ...both,
+  const onUnnotedLoss = (): void => promotion.forget();
+  const capture = new Capture({ ...context, applier, foreignDeletes, sync, onUnnotedLoss });
+  const forwarders = new Forwarders(context);
+  const forwarding: Forwarding = new Forwarding({
+    ...context,
+    forwarders,
+    activity,
+    isMasterBeside,
+  });
+  const carried = new CarriedFlows(options.replication?.asymmetric ?? false, {
+    ...context,
     timeouts: applier.timeouts,
     isActive: () => capture.running,
   });
-  const ownerChanges = new OwnerChanges(both);
-  const expectations = new ExpectationComparison({ ...both, ownerChanges });
-  const observe = (truth: Truth): DumpObserver =>
-    firewall.unreplied.observe(carried.observe(capture.running ? role.observeDump(truth) : null));
-  const reconciler = new Reconciler({ ...both, expectations, observe });
-  const parts = { ...both, ownerChanges, reconciler };
-  const promotion = new Promotion(parts);
-  const schedule = new ReconcileSchedule(parts);
-  return {
-    ...parts,
-    promotion,
+  const ownerChanges = new OwnerChanges({ ...context, capture });
+  const expectations = new ExpectationComparison({ ...context, applier, capture, ownerChanges });
+  const reconciler: Reconciler = new Reconciler({
+    ...context,
+    applier,
+    capture,
     expectations,
-    schedule,
+    forwarders,
+    rounds,
+    proxySockets,
+    observe: (truth) =>
+      firewall.unreplied.observe(carried.observe(capture.running ? role.observeDump(truth) : null)),
+  });
+  const promotion: Promotion = new Promotion({ ...context, applier, capture, reconciler });
+  const schedule: ReconcileSchedule = new ReconcileSchedule({ ...context, applier, reconciler });
+  const kernelEvents = new KernelEvents({
+    ...context,
+    applier,
+    capture,
+    foreignDeletes,
+    forwarders,
+    ownerChanges,
+    reconciler,
+    sync,
+    notePacket: () => isRelaying(options, role) && forwarding.notePacket() && firewall.publish(),
+  });
+
+  const parts: GroupParts = {
+    ...context,
+    applier,
+    capture,
     carried,
+    expectations,
+    forwarders,
     forwarding,
-    kernelEvents: new KernelEvents(parts),
-    changes: new CommittedChanges(parts),
-    census: {
-      node,
-      capture,
-      domain: context.domain,
-      proxySockets: firewall.proxySockets,
-      groupOf: (flow) => groupOf(flow, group, options, firewall),
-      untestedOnPath: role.untestedOnPath,
-      // Without a policy, the operator has only just lowered the default.
-      hasLongerPolicy: (entry) =>
-        applier.timeouts.exceedsDefault(entry) && firewall.hasTimeoutPolicies?.() === true,
-    },
+    kernelEvents,
+    ownerChanges,
+    promotion,
+    reconciler,
+    schedule,
+    changes: new CommittedChanges({ ...context, applier, disk }),
+    census: censusOf({ ...context, applier, capture }, firewall, role),
+  };
+  return parts;
+}
+
+function censusOf(
+  {
+    group,
+    options,
+    domain,
+    applier,
+    capture,
+  }: GroupContext & Pick<GroupParts, 'applier' | 'capture'>,
+  firewall: FirewallContext,
+  role: RolePort,
+): CensusDependencies {
+  return {
+    node: options.node,
+    capture,
+    domain,
+    proxySockets: firewall.proxySockets,
+    groupOf: (flow) => groupOf(flow, group, options, firewall),
+    untestedOnPath: role.untestedOnPath,
+    // Without a policy, the operator has only just lowered the default.
+    hasLongerPolicy: (entry) =>
+      applier.timeouts.exceedsDefault(entry) && firewall.hasTimeoutPolicies?.() === true,
   };
 }
 
