@@ -21,8 +21,8 @@ import {
   type ReplicationOptions,
   type ReplicatorOptions,
   readinessDefaults,
-  reconcilerDefaults,
   replicationDefaults,
+  resyncDefaults,
   roomDefaults,
   type WitnessOptions,
 } from '@raftwall/replicator';
@@ -160,7 +160,7 @@ const activeIntervalMsMin = 1_000;
 /** Pause between two dumps of the active node. */
 function activeIntervalMs({ shortestSeconds }: KernelTimeouts): number {
   const wantedMs = (1000 * shortestSeconds) / dumpsPerTimeout;
-  return Math.max(activeIntervalMsMin, Math.min(reconcilerDefaults.activeIntervalMs, wantedMs));
+  return Math.max(activeIntervalMsMin, Math.min(resyncDefaults.activeIntervalMs, wantedMs));
 }
 
 export function replicatorOptions(
@@ -188,7 +188,7 @@ export function replicatorOptions(
     },
     room: { ...roomDefaults, entriesMax: config.kernel.maxEntries },
     hooks: hooksDefaults,
-    reconciler: { ...reconcilerDefaults, activeIntervalMs: activeIntervalMs(timeouts) },
+    resync: { ...resyncDefaults, activeIntervalMs: activeIntervalMs(timeouts) },
     readiness: readinessDefaults,
     checks: checksDefaults,
   };

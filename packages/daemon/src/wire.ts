@@ -1,6 +1,6 @@
 import { NodeRegistry } from '@raftwall/admin-api';
 import { freeBind } from '@raftwall/netlink/internal';
-import { type LocalDisk, MoveBars, ReplicatedStateMachine } from '@raftwall/replicator';
+import { type LocalDisk, MoveBlockers, ReplicatedStateMachine } from '@raftwall/replicator';
 import { SegmentLogStore, SystemClock, type TcpTransport } from 'raft-ts';
 import type { DaemonConfig } from './config/options.ts';
 import { setName } from './config/set-options.ts';
@@ -88,7 +88,7 @@ class WiredNode implements RunningNode {
         endSeconds: metrics.certificates.endSeconds,
       }),
       joinGate: new JoinGate(config, file),
-      moveBars: new MoveBars(basics.clock),
+      moveBlockers: new MoveBlockers(basics.clock),
       timeline: new TimelineParts(basics.config, logger),
       // A member link has no address while it lacks a carrier, as when the other end of its cable is off. The flows must be
       // restored all the same. At the first start, a missing address is more likely an error in the configuration.
@@ -139,7 +139,7 @@ class WiredNode implements RunningNode {
       host === null
         ? makeWitness(wiring, storage)
         : makeReplicator(wiring, storage, host, disk, later);
-    await wiring.timeline.start(member, host, disk.stamp, () => wiring.moveBars.noteChange());
+    await wiring.timeline.start(member, host, disk.stamp, () => wiring.moveBlockers.noteChange());
     wiring.stops.push(() => wiring.timeline.close());
     const checkpointer = makeCheckpointer(wiring, storage, member);
     const stateMachine = new ReplicatedStateMachine(storage.applied, {

@@ -128,8 +128,8 @@ export class VrrpInstance {
   }
 
   #checkFault(): void {
-    const isBarred = this.options.isGated && (this.trackValue === 0 || !this.#isAlive);
-    const isFault = isBarred || !this.isLinkUp;
+    const isDisqualified = this.options.isGated && (this.trackValue === 0 || !this.#isAlive);
+    const isFault = isDisqualified || !this.isLinkUp;
     if (isFault === (this.state === 'FAULT')) return;
     if (isFault && this.state === 'MASTER') this.#send(0);
     this.#enter(isFault ? 'FAULT' : 'BACKUP');

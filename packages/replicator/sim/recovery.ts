@@ -61,8 +61,8 @@ function groupProblem(site: Site, group: number): string | null {
   if (node !== id || released || !promoted) return `${id} has the VIP and is not active`;
   const isStrict = site.plan.mode === 'strict';
   const eligible = isStrict ? owners : site.firewalls;
-  const barred = eligible.find(({ instances }) => instances[group]!.trackValue === 0);
-  return barred === undefined ? null : `the track file of ${barred.id} is 0`;
+  const disqualified = eligible.find(({ instances }) => instances[group]!.trackValue === 0);
+  return disqualified === undefined ? null : `the track file of ${disqualified.id} is 0`;
 }
 
 function kernelDifference({ conntrack, daemon }: Machine, { clients, world }: Site): string | null {

@@ -1,4 +1,4 @@
-import { strayMs } from '../src/replication/relay/forwarding.ts';
+import { latePacketsMs } from '../src/replication/relay/forwarding.ts';
 import { type Fault, matrixFaults, otherFaults } from './faults.ts';
 import { operations } from './operations.ts';
 import { expiredEntry, unrecovered } from './recovery.ts';
@@ -59,7 +59,7 @@ export class RoutedSimulation {
     for (const machine of machines) machine.boot();
     await this.#recover();
     // A firewall that was MASTER during the startup takes its first packets for strays.
-    if (plan.routes?.isHasty) await world.sleep(strayMs);
+    if (plan.routes?.isHasty) await world.sleep(latePacketsMs);
     clients.start();
     if (plan.routes?.isSteered) watchOutages(site);
     // Sometimes for longer than a UDP flow's timeout.

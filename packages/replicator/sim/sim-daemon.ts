@@ -7,8 +7,8 @@ import { ClusterState } from '../src/cluster/log/cluster-state.ts';
 import { RaftConsensus } from '../src/cluster/log/raft-consensus.ts';
 import { ReplicatedStateMachine } from '../src/cluster/log/state-machine.ts';
 import { problem } from '../src/health/registry/problems.ts';
-import { TrafficJudge } from '../src/moves/guard/traffic-judge.ts';
-import { MoveBars } from '../src/moves/move-bars.ts';
+import { MoveBlockers } from '../src/moves/move-blockers.ts';
+import { TrafficJudge } from '../src/moves/supervisor/traffic-judge.ts';
 import { Admin, type AdminSources } from '../src/operator/admin.ts';
 import { HealthWatch } from '../src/operator/status/health-watch.ts';
 import { defaultSetup } from '../src/replication/data-thread/setup.ts';
@@ -47,7 +47,7 @@ export class SimDaemon {
   readonly connections: SimConnections | null;
   /** null unless the site is guarded. */
   readonly counters: CountingModel | null;
-  readonly moveBars: MoveBars;
+  readonly moveBlockers: MoveBlockers;
   watch: HealthWatch | null = null;
   /** null until it has started. */
   consensus: Consensus | null = null;
@@ -70,7 +70,7 @@ export class SimDaemon {
     this.#host = host;
     this.process = new SimProcess(clock);
     this.#logger = loggerOf(host);
-    this.moveBars = new MoveBars(this.process);
+    this.moveBlockers = new MoveBlockers(this.process);
     this.counters = plan.isGuarded ? new CountingModel(host, this.process) : null;
     this.kernel = new SimKernel({
       conntrack,
@@ -219,7 +219,7 @@ export class SimDaemon {
   #guardSources(kernel: CountingModel): Partial<AdminSources> {
     const judge = new TrafficJudge({ member: this.member, kernel, mover: () => 'vrrp' });
     return {
-      moveBars: this.moveBars,
+      moveBlockers: this.moveBlockers,
       comparison: {
         problems: this.#host.differences,
         digest: undefined,
@@ -295,7 +295,7 @@ export class SimDaemon {
           this.#onAddresses = listener;
         },
       },
-      ...(host.plan.isGuarded && { moveBars: this.moveBars }),
+      ...(host.plan.isGuarded && { moveBlockers: this.moveBlockers }),
       errnoName: String,
       programOf: () => null,
     });

@@ -9,8 +9,8 @@ import {
   hooksDefaults,
   type ReplicatorOptions,
   readinessDefaults,
-  reconcilerDefaults,
   replicationDefaults,
+  resyncDefaults,
   roomDefaults,
   type VrrpMode,
 } from '../src/base/options.ts';
@@ -261,8 +261,8 @@ export function replicatorOptionsOf(
     },
     room: roomDefaults,
     hooks: hooksDefaults,
-    reconciler: {
-      ...reconcilerDefaults,
+    resync: {
+      ...resyncDefaults,
       // As if the table were large.
       fullPauseMsPerEntry: 2_000,
       activeIntervalMs: (1000 * simTimeouts.udpStreamSeconds) / 3,

@@ -58,8 +58,8 @@ export function makeReplicator(
     steeringKernel: host.steering,
     sharedStateLack: (isReady) => later.shared()?.lack(isReady) ?? null,
     rulesLack: () => later.shared()?.rulesLack ?? null,
-    joinBar: () => wiring.joinGate.reason,
-    moveBars: wiring.moveBars,
+    joinBlocker: () => wiring.joinGate.reason,
+    moveBlockers: wiring.moveBlockers,
     onSets: (...applied) => later.shared()?.sets.onApplied(...applied),
     addresses: host.addresses,
     declaredVips: () => host.vrrp.vips()?.map(({ address }) => address) ?? [],
@@ -92,7 +92,7 @@ export function makeReplicator(
 
   // New rules may change the coverage, or switch the events of some flows off.
   host.ruleset.onChange(() => {
-    for (const { parts } of replicator.groups) parts.reconciler.pace.doubt();
+    for (const { parts } of replicator.groups) parts.resync.pace.requireFull();
   });
   return replicator;
 }

@@ -187,7 +187,7 @@ export class OperatorParts {
     share: LoopShare,
     judge: TrafficJudge | undefined,
   ): Admin {
-    const { certificates, config, joinGate, logger, moveBars, stops, timeline } = this.#wiring;
+    const { certificates, config, joinGate, logger, moveBlockers, stops, timeline } = this.#wiring;
     const [{ node }, member] = [config(), this.#member];
     const probe: FlowProbe = {
       start: (...request) => {
@@ -224,7 +224,7 @@ export class OperatorParts {
       sharedState: () => ({ ...shared.status, ...joinGate.status }),
       verifySets: (members) => shared.sets.verify(members),
       watchTraffic: judge && ((move) => judge.watch(move)),
-      moveBars,
+      moveBlockers,
       drainStore,
       contactOf: (peer) => tcp.contactOf(peer),
       linksOf: (peer) => tcp.linksOf(peer),

@@ -1,5 +1,5 @@
 import type { NodeRegistry } from '@raftwall/admin-api';
-import type { MoveBars, Replicator, Witness } from '@raftwall/replicator';
+import type { MoveBlockers, Replicator, Witness } from '@raftwall/replicator';
 import type { SystemClock } from 'raft-ts';
 import type { DaemonConfig } from '../config/options.ts';
 import type { JoinGate } from '../health/members/join-gate.ts';
@@ -19,7 +19,7 @@ export interface Wiring {
   readonly metrics: NodeRegistry;
   readonly certificates: NodeCertificates;
   readonly joinGate: JoinGate;
-  readonly moveBars: MoveBars;
+  readonly moveBlockers: MoveBlockers;
   readonly timeline: TimelineParts;
   /** Binds a TCP socket for a listener. With null, the listener binds its own. */
   readonly bind: (address: { host: string; port: number }) => number | null;

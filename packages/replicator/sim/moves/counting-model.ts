@@ -3,8 +3,12 @@ import type {
   EntryLookup,
   EntryScan,
   SessionCounter,
-} from '../../src/moves/guard/port.ts';
-import { noCounts, type SessionCounts, type Side } from '../../src/moves/guard/session-history.ts';
+} from '../../src/moves/supervisor/port.ts';
+import {
+  noCounts,
+  type SessionCounts,
+  type Side,
+} from '../../src/moves/supervisor/session-history.ts';
 import { copyOfFlow } from '../../src/replication/flows/packed-flows.ts';
 import { originalKeyOf } from '../conntrack-model.ts';
 import type { Host } from '../sim-host.ts';

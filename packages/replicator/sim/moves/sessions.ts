@@ -1,4 +1,4 @@
-import type { Side } from '../../src/moves/guard/session-history.ts';
+import type { Side } from '../../src/moves/supervisor/session-history.ts';
 import { Connection, serverAddress } from '../connection.ts';
 import type { Machine } from '../machine.ts';
 import type { Site } from '../site.ts';

@@ -157,12 +157,12 @@ export class LinkSite {
 
   #advance(firewall: LinkFirewall): void {
     const { nowMs } = this;
-    const { doubts, evidence } = firewall.checks.advance(nowMs);
+    const { requests, evidence } = firewall.checks.advance(nowMs);
     firewall.dueAtMs = firewall.checks.dueAtMs(nowMs);
     for (const peer of this.firewalls) {
       const answers = evidence.get(peer.id);
-      const isAsked = peer !== firewall && doubts.length > 0;
-      if (isAsked) peer.checks.onDoubts(firewall.id, doubts, peer.layout, nowMs);
+      const isAsked = peer !== firewall && requests.length > 0;
+      if (isAsked) peer.checks.onRequests(firewall.id, requests, peer.layout, nowMs);
       if (answers) peer.checks.onEvidence(firewall.id, answers, nowMs);
       if (isAsked || answers) peer.dueAtMs = Math.min(peer.dueAtMs, peer.checks.dueAtMs(nowMs));
     }

@@ -105,6 +105,6 @@ export class PathSite implements Observer {
 
 /** The places that fail on a firewall now, by its own checks. */
 export function failuresOf({ id, daemon }: Machine): string[] {
-  const failures = daemon?.consensus ? daemon.member.groups[0]?.reach?.failures : undefined;
+  const failures = daemon?.consensus ? daemon.member.groups[0]?.pathChecks?.failures : undefined;
   return (failures ?? []).map((it) => `${id} ${it.subject} ${it.interface}`);
 }

@@ -216,7 +216,7 @@ export const hooksDefaults: HooksOptions = {
   flushedMsMax: 1_500,
 };
 
-export interface ReconcilerOptions {
+export interface ResyncOptions {
   /** Pause between two periodic resyncs, which compare the kernel with the replicated table. */
   readonly intervalMs: number;
   /** The shorter pause of the active node. It must replicate a renewed timeout before the old one expires on the other nodes. */
@@ -245,7 +245,7 @@ export interface ReconcilerOptions {
 /** An entry costs about 5 µs, so these dumps take 1 % of a core. */
 export const fullPauseMsPerEntry = 0.5;
 
-export const reconcilerDefaults: ReconcilerOptions = {
+export const resyncDefaults: ResyncOptions = {
   intervalMs: 30_000,
   activeIntervalMs: 10_000,
   pausePerRound: 20,
@@ -388,6 +388,6 @@ export interface ReplicatorOptions extends NodeOptions {
   readonly applier: ApplierOptions;
   readonly room: RoomOptions;
   readonly hooks: HooksOptions;
-  readonly reconciler: ReconcilerOptions;
+  readonly resync: ResyncOptions;
   readonly readiness: ReadinessOptions;
 }

@@ -20,11 +20,14 @@ export interface SessionFacts {
 /** The one decision behind the verdict, the coverage, `explain` and the metrics. It is a pure function. */
 export function protectionOf(facts: SessionFacts): Protection {
   if (facts.isAtRisk) return 'unprotected';
-  return doubtsOf(facts).length > 0 ? 'unproven' : 'protected';
+  return untestedPlacesOf(facts).length > 0 ? 'unproven' : 'protected';
 }
 
 /** The untested places of the firewalls that could take the session over. */
-export function doubtsOf({ untested, standbys }: Omit<SessionFacts, 'isAtRisk'>): UntestedPlace[] {
+export function untestedPlacesOf({
+  untested,
+  standbys,
+}: Omit<SessionFacts, 'isAtRisk'>): UntestedPlace[] {
   return untested.filter(({ member }) => standbys.includes(member));
 }
 

@@ -4,7 +4,7 @@ import { pause, until } from '../base/tasks.ts';
 import type { NodeContext } from '../cluster/log/node-context.ts';
 import { heirs } from '../cluster/role/heirs.ts';
 import type { ModePolicy } from '../cluster/role/modes/policy.ts';
-import { strayMs } from '../replication/relay/forwarding.ts';
+import { latePacketsMs } from '../replication/relay/forwarding.ts';
 import { probeMs } from '../replication/steering/peer-probes.ts';
 import type { Steering } from '../replication/steering/steering.ts';
 import type { FailoverHook } from './failover-hook.ts';
@@ -175,7 +175,7 @@ export class Departure {
       if (hook.isMoving) movedAtMs = clock.nowMs();
       if (clock.nowMs() >= Math.min(endMs, movedAtMs + leaveMs)) return false;
     }
-    await pause(clock, strayMs);
+    await pause(clock, latePacketsMs);
     await this.#until(() => !hasUnreported(), this.#options.settleMs);
     return true;
   }

@@ -2,13 +2,16 @@ import type { Consensus } from '../base/ports.ts';
 import type { PeerCalls } from '../cluster/calls/peer-calls.ts';
 import type { EventLog } from '../cluster/log/event-log.ts';
 import type { NodeDependencies } from '../cluster/log/node-context.ts';
-import type { Reach } from '../health/path-checks/reach.ts';
+import type { PathChecks } from '../health/path-checks/path-checks.ts';
 import type { GroupSelectors } from '../replication/flows/group-selectors.ts';
 import type { MovingGroup, Preparation } from './preparation.ts';
 
 /** A traffic group, as the moves use it. */
 export interface MovedGroup extends Pick<MovingGroup, 'name' | 'activity' | 'state' | 'dispatch'> {
-  readonly reach?: Pick<Reach, 'statusOf' | 'masterFault' | 'isArriving' | 'traffic'> | null;
+  readonly pathChecks?: Pick<
+    PathChecks,
+    'statusOf' | 'masterFault' | 'isArriving' | 'traffic'
+  > | null;
 }
 
 export interface MovingFirewall {
@@ -17,7 +20,7 @@ export interface MovingFirewall {
   readonly hook?: { readonly isMoving: boolean } | null;
 }
 
-/** A member, as planned moves, drills and their guard use it. */
+/** A member, as planned moves, drills and their supervisor use it. */
 export interface MovingNode {
   readonly options: {
     readonly node: string;

@@ -12,7 +12,7 @@ export interface RouteAnnouncerOptions {
 interface RouteFacts {
   readonly isReady: boolean;
   /** It is not ready for a reason that a quorum would not remove. */
-  readonly isBarred: boolean;
+  readonly isDisqualified: boolean;
   /** Of the first group. */
   readonly isMaster: boolean;
 }
@@ -49,10 +49,10 @@ export class RouteAnnouncer {
 
   check(): void {
     const { routeSink, clock, facts } = this.#dependencies;
-    const { isReady, isBarred, isMaster } = facts();
+    const { isReady, isDisqualified, isMaster } = facts();
     const before = this.#signals;
-    // A node that starts is barred until it has checked its kernel, which says nothing about its flows.
-    const isUnfit = (isBarred && before.wasReady) || (before.withdrawn && !isReady);
+    // A node that starts is disqualified until it has checked its kernel, which says nothing about its flows.
+    const isUnfit = (isDisqualified && before.wasReady) || (before.withdrawn && !isReady);
     const withdrawn = this.#withdrawnFor !== null || isUnfit;
     const ready = isReady && !withdrawn;
     // VIPs attract traffic whether the node is ready or not, and its replies have to take the same way.

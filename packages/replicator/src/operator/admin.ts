@@ -9,12 +9,15 @@ import { quorumText } from '../health/facts/quorum.ts';
 import { failoversOf } from '../health/failover-history.ts';
 import { completeReport } from '../health/verify/verify-report.ts';
 import { Drill, type FlowProbe, noProbe } from '../moves/drill/drill.ts';
-import { Failbacks } from '../moves/guard/failbacks.ts';
-import { HandOvers } from '../moves/guard/hand-overs.ts';
-import { MoveGuard, type MoveGuardDependencies } from '../moves/guard/move-guard.ts';
-import { PlannedMoves } from '../moves/guard/planned-moves.ts';
-import { UnplannedMoves } from '../moves/guard/unplanned-moves.ts';
-import type { MoveBars } from '../moves/move-bars.ts';
+import type { MoveBlockers } from '../moves/move-blockers.ts';
+import { Failbacks } from '../moves/supervisor/failbacks.ts';
+import { HandOvers } from '../moves/supervisor/hand-overs.ts';
+import {
+  MoveSupervisor,
+  type MoveSupervisorDependencies,
+} from '../moves/supervisor/move-supervisor.ts';
+import { PlannedMoves } from '../moves/supervisor/planned-moves.ts';
+import { UnplannedMoves } from '../moves/supervisor/unplanned-moves.ts';
 import { Switchover, type SwitchoverOptions } from '../moves/switchover.ts';
 import type {
   ActivationView,
@@ -53,9 +56,11 @@ import { type HealthSources, StatusBoard } from './status/status-board.ts';
 
 export type AdminOptions = SwitchoverOptions;
 
-export interface AdminSources extends HealthSources, Pick<MoveGuardDependencies, 'watchTraffic'> {
+export interface AdminSources
+  extends HealthSources,
+    Pick<MoveSupervisorDependencies, 'watchTraffic'> {
   /** Those that the role machine reads. Without them or the comparison, only a drill is judged. */
-  readonly moveBars?: MoveBars;
+  readonly moveBlockers?: MoveBlockers;
   readonly drainStore?: DrainStore;
   verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
 }
@@ -105,11 +110,11 @@ export class Admin implements AdminPort {
     this.#removalDrain = new RemovalDrain(node);
     this.#memberChanges = new MemberChanges(options, node, this.board, sources);
     const shared = { switchover: this.#switchover, status: () => this.status() };
-    const { moveBars: bars, comparison, watchTraffic } = sources ?? {};
-    const guard = new MoveGuard(node, { ...shared, watchTraffic });
+    const { moveBlockers: blockers, comparison, watchTraffic } = sources ?? {};
+    const supervisor = new MoveSupervisor(node, { ...shared, watchTraffic });
     const moves = new PlannedMoves(node, {
       ...shared,
-      sources: bars && comparison && { bars, comparison },
+      sources: blockers && comparison && { blockers, comparison },
     });
     this.#moves = moves;
     this.drainTerm = new DrainTerm(node, {
@@ -117,14 +122,14 @@ export class Admin implements AdminPort {
       store: sources?.drainStore,
       undrain: () => moves.undrain(),
     });
-    this.#drill = new Drill(node, { ...shared, probe, guard, moves });
-    if (bars) {
-      const handOvers = new HandOvers(node, { ...shared, bars, guard });
-      bars.onHandOver = (group) => handOvers.begin(group);
+    this.#drill = new Drill(node, { ...shared, probe, supervisor, moves });
+    if (blockers) {
+      const handOvers = new HandOvers(node, { ...shared, blockers, supervisor });
+      blockers.onHandOver = (group) => handOvers.begin(group);
     }
-    this.#unplannedMoves = new UnplannedMoves(node, bars);
-    this.#failbacks = bars
-      ? new Failbacks(node, { bars, moves, isGuarding: () => guard.isBusy })
+    this.#unplannedMoves = new UnplannedMoves(node, blockers);
+    this.#failbacks = blockers
+      ? new Failbacks(node, { blockers, moves, isSupervising: () => supervisor.isBusy })
       : null;
   }
 
@@ -266,7 +271,7 @@ export class Admin implements AdminPort {
   }
 
   reconcile(reason: string): Promise<void> {
-    return this.#node.reconcileNow(reason);
+    return this.#node.resyncNow(reason);
   }
 
   async changeMembers(change: MemberChange): Promise<void> {

@@ -13,7 +13,7 @@ import type {
 import type { NodeDependencies } from '../cluster/log/node-context.ts';
 import type { Network } from '../health/path-checks/network.ts';
 import type { TakeoverStore } from '../health/path-checks/takeovers.ts';
-import type { MoveBars } from '../moves/move-bars.ts';
+import type { MoveBlockers } from '../moves/move-blockers.ts';
 import type { SteeringKernel } from '../replication/steering/port.ts';
 
 /** The connection to VRRP for one traffic group. */
@@ -44,9 +44,9 @@ export interface ReplicatorDependencies extends NodeDependencies {
   /** Why the kernel has lacked the cluster's rules since the boot. A MASTER yields for that, too. */
   readonly rulesLack?: () => string | null;
   /** Why a firewall that has joined must not take traffic yet; null if it may. */
-  readonly joinBar?: () => string | null;
-  /** Without them, a failback waits for no guard. */
-  readonly moveBars?: MoveBars;
+  readonly joinBlocker?: () => string | null;
+  /** Without them, a failback waits for no supervisor. */
+  readonly moveBlockers?: MoveBlockers;
   /** For the failover history. Default: that of the system. */
   readonly wallClockMs?: () => number;
   /** Without it, no flows are restored after a boot. */

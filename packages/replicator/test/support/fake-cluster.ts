@@ -18,7 +18,7 @@ import {
   hooksDefaults,
   type ReplicatorOptions,
   readinessDefaults,
-  reconcilerDefaults,
+  resyncDefaults,
   roomDefaults,
 } from '../../src/base/options.ts';
 import type {
@@ -477,7 +477,7 @@ export class FakeNode implements Consensus {
       applier: applierDefaults,
       room: roomDefaults,
       hooks: hooksDefaults,
-      reconciler: reconcilerDefaults,
+      resync: resyncDefaults,
       checks: checksDefaults,
       activity: activityDefaults,
       readiness: readinessDefaults,

@@ -238,7 +238,7 @@ export class FakeKernel implements Kernel {
   }
 
   /** The kernel destroyed this flow by itself, with time left. */
-  cutShort(flow: FlowFields): void {
+  needsRestore(flow: FlowFields): void {
     this.entries.delete(originalKey(flow));
     this.emit(KernelEventKind.destroy, flow);
   }

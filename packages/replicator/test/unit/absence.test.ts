@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { captureDefaults, reconcilerDefaults } from '../../src/base/options.ts';
+import { captureDefaults, resyncDefaults } from '../../src/base/options.ts';
 import { CommandKind } from '../../src/cluster/log/command.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
@@ -28,10 +28,10 @@ describe('K9 absence', () => {
     fw1.kernel.born(flowOf({ sport: 1 }));
     await cluster.clock.advance(100);
     fw1.kernel.vanished(flowOf({ sport: 1 }));
-    await fw1.replicator.reconcileNow('first');
+    await fw1.replicator.resyncNow('first');
     await cluster.clock.advance(100);
     expect(fw1.table.size).toBe(1);
-    await fw1.replicator.reconcileNow('second');
+    await fw1.replicator.resyncNow('second');
     await cluster.clock.advance(100);
     expect(cluster.node('fw2').table.size).toBe(0);
   });
@@ -42,9 +42,9 @@ describe('K9 absence', () => {
     fw1.kernel.born(flowOf({ sport: 1 }));
     await cluster.clock.advance(100);
     fw1.kernel.vanished(flowOf({ sport: 1 }));
-    await fw1.replicator.reconcileNow('first');
+    await fw1.replicator.resyncNow('first');
     const lookup = vi.spyOn(fw1.kernel, 'lookup').mockRejectedValueOnce(new Error('ENOBUFS'));
-    await expect(fw1.replicator.reconcileNow('second')).rejects.toThrow('ENOBUFS');
+    await expect(fw1.replicator.resyncNow('second')).rejects.toThrow('ENOBUFS');
     await cluster.clock.advance(100);
     expect(fw1.table.size).toBe(1);
     await cluster.clock.advance(12_000);
@@ -64,7 +64,7 @@ describe('K9 absence', () => {
     await cluster.clock.advance(300);
     const flows = Array.from({ length: 2_000 }, (_, sport) => flowOf({ sport }));
     const compare = async (): Promise<void> => {
-      await Promise.all([fw1.replicator.reconcileNow('test'), cluster.clock.advance(20)]);
+      await Promise.all([fw1.replicator.resyncNow('test'), cluster.clock.advance(20)]);
     };
     for (const half of [flows.slice(0, 1_000), flows.slice(1_000)]) {
       for (const flow of half) fw1.kernel.unobserved(flow);
@@ -83,7 +83,7 @@ describe('K9 absence', () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
     fw1.kill();
-    await fw1.start({ reconciler: { ...reconcilerDefaults, deletesMax: 10 } });
+    await fw1.start({ resync: { ...resyncDefaults, deletesMax: 10 } });
     await cluster.clock.advance(300);
     const flows = Array.from({ length: 35 }, (_, sport) => flowOf({ sport }));
     for (const flow of flows) fw1.kernel.born(flow);
@@ -103,7 +103,7 @@ describe('K9 absence', () => {
     fw1.kernel.born(flowOf({ sport: 1 }));
     await cluster.clock.advance(100);
     fw1.kernel.duringDump = () => fw1.kernel.died(flowOf({ sport: 1 }));
-    await fw1.replicator.reconcileNow('test');
+    await fw1.replicator.resyncNow('test');
     await cluster.clock.advance(100);
     expect(fw1.table.size).toBe(0);
   });
@@ -118,7 +118,7 @@ describe('K9 absence', () => {
       await settle();
       expect(fw1.table.size).toBe(0);
     };
-    await fw1.replicator.reconcileNow('test');
+    await fw1.replicator.resyncNow('test');
     await cluster.clock.advance(100);
     expect(fw1.table.size).toBe(0);
   });
@@ -140,7 +140,7 @@ describe('K9 absence', () => {
     const cluster = await activeCluster();
     const fw1 = cluster.node('fw1');
     fw1.kernel.born(flowOf({ sport: 1, status: Status.confirmed, state: 1 }));
-    await fw1.replicator.reconcileNow('test');
+    await fw1.replicator.resyncNow('test');
     await cluster.clock.advance(100);
     expect(fw1.table.size).toBe(0);
   });

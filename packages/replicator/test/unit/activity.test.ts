@@ -82,10 +82,10 @@ describe('activity', () => {
     const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3']).start();
     const fw1 = cluster.node('fw1');
     fw1.setVrrp('MASTER');
-    const asked = fw1.replicator.reconcileNow('raftwall -c');
+    const asked = fw1.replicator.resyncNow('raftwall -c');
     await cluster.clock.advance(1_000);
     await asked;
-    expect(fw1.replicator.first.parts.reconciler.last).toMatchObject({
+    expect(fw1.replicator.first.parts.resync.last).toMatchObject({
       reason: 'raftwall -c',
       truth: 'kernel',
     });

@@ -74,7 +74,7 @@ describe('a filter by state and mark', () => {
     kernel.changed(flowOf({ sport: 1, state: TIME_WAIT, mark: 0 }));
     await cluster.clock.advance(100);
     expect(other.get(flowOf({ sport: 1 }))).toMatchObject({ tcpState: TIME_WAIT, mark: 0 });
-    await cluster.node('fw1').replicator.reconcileNow('test');
+    await cluster.node('fw1').replicator.resyncNow('test');
     await cluster.clock.advance(100);
     expect(other.count()).toBe(1);
   });

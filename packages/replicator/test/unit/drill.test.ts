@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/cluster/log/command.ts';
 import type { FlowProbe } from '../../src/moves/drill/drill.ts';
-import type { TrafficWatch } from '../../src/moves/guard/session-watch.ts';
+import type { TrafficWatch } from '../../src/moves/supervisor/session-watch.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import type { DrillReport, DrillRequest } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';

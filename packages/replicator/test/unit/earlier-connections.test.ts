@@ -128,7 +128,7 @@ describe("the entry of a tuple's earlier connection", () => {
       return 0;
     };
     fw1.kernel.unobserved(use(5_001));
-    await Promise.all([fw1.replicator.reconcileNow(), cluster.clock.advance(200)]);
+    await Promise.all([fw1.replicator.resyncNow(), cluster.clock.advance(200)]);
     expect([caughtUp, portIn(fw2)]).toEqual([[false, false], 5_001]);
   });
 
@@ -141,7 +141,7 @@ describe("the entry of a tuple's earlier connection", () => {
       await clock.advance(1);
     await clock.advance(30);
     fw1.kernel.unobserved(use(5_000));
-    await Promise.all([fw1.replicator.reconcileNow(), clock.advance(500)]);
+    await Promise.all([fw1.replicator.resyncNow(), clock.advance(500)]);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
   });
 });

@@ -37,7 +37,7 @@ describe('a new flow', () => {
     stall();
     fw1.kernel.born(flowOf());
     await clock.advance(1);
-    await fw2.replicator.reconcileNow();
+    await fw2.replicator.resyncNow();
     expect(fw2.kernel.has(flowOf())).toBe(true);
     await failOver();
     expect(fw3.table.find(flowOf())).toBeGreaterThanOrEqual(0);
@@ -61,7 +61,7 @@ describe('a new flow', () => {
     fw1.kernel.born(flowOf());
     await clock.advance(1);
     await failOver();
-    fw2.kernel.cutShort(flowOf());
+    fw2.kernel.needsRestore(flowOf());
     fw2.setVrrp('BACKUP');
     await clock.advance(500);
     expect(fw2.kernel.has(flowOf())).toBe(true);
@@ -111,7 +111,7 @@ describe('a new flow', () => {
     fw1.kernel.died(nat(1));
     fw1.kernel.born(next);
     await clock.advance(1);
-    await fw2.replicator.reconcileNow();
+    await fw2.replicator.resyncNow();
     expect(fw2.kernel.get(next)?.replyL4).toBe(next.replyL4);
   });
 

@@ -30,7 +30,7 @@ describe('K14 holds that ran down', () => {
     (tcpEstablishedSeconds, worn) => {
       const other = new EntryTimeouts({ ...applierDefaults, tcpEstablishedSeconds });
       const entries = [300, 3_000, 7_100, 11_000].map((left) => flowOf({ timeoutSeconds: left }));
-      expect(entries.map((entry) => other.isWorn(flowOf(), entry))).toEqual(worn);
+      expect(entries.map((entry) => other.hasAgedTimeout(flowOf(), entry))).toEqual(worn);
     },
   );
 

@@ -29,7 +29,7 @@ it('a resync restores a flow although another one with the same hash has an even
   fw2.kernel.vanished(flowOf(missing));
   fw2.kernel.duringDump = () =>
     fw2.kernel.born(flowOf({ ...other, status: Status.confirmed, state: 1 }));
-  void fw2.replicator.reconcileNow();
+  void fw2.replicator.resyncNow();
   await cluster.clock.advance(100);
   expect(fw2.kernel.has(flowOf(missing))).toBe(true);
 });

@@ -55,7 +55,7 @@ describe('an expectation that changes without an event', () => {
   it('gets its new timeout on the standbys at the next resync', async () => {
     const cluster = await withExpectation(0, 100);
     entryIn(cluster, 'fw1').timeoutSeconds = 900;
-    await cluster.node('fw1').replicator.reconcileNow('test');
+    await cluster.node('fw1').replicator.resyncNow('test');
     await cluster.clock.advance(100);
     expect(entryIn(cluster, 'fw2').timeoutSeconds).toBe(900);
   });
@@ -103,7 +103,7 @@ describe('expectations of helpers', () => {
       kernel.fulfilled(expected(5001));
       await new Promise<void>((resolve) => cluster.clock.setTimer(50, resolve));
     };
-    void replicator.reconcileNow('test');
+    void replicator.resyncNow('test');
     await cluster.clock.advance(300);
     expect(portsIn(cluster, 'fw2')).toEqual([]);
   });
@@ -266,7 +266,7 @@ describe('expectations of helpers', () => {
     const others = flowOf({ sport: 77, dport: 21, helper: 'ftp' });
     for (const extra of [expected(5009), expected(5010, others)]) fw2.kernel.expects(extra);
     await cluster.clock.advance(20_000);
-    await fw2.replicator.reconcileNow('test');
+    await fw2.replicator.resyncNow('test');
     await cluster.clock.advance(100);
     expect(portsIn(cluster, 'fw2')).toEqual([5001, 5010]);
   });
@@ -293,7 +293,7 @@ describe('expectations of helpers', () => {
     await cluster.clock.advance(100);
     expect(fw2.counters.expectationFailures).toEqual({ 'errno 95': 1 });
     entry.attributes = attributes;
-    await fw2.replicator.reconcileNow('test');
+    await fw2.replicator.resyncNow('test');
     expect(portsIn(cluster, 'fw2')).toEqual([5001]);
   });
 

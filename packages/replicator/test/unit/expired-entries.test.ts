@@ -24,7 +24,7 @@ async function paused(unapplied?: 'create' | 'update') {
   fw2.setVrrp('MASTER');
   await clock.advance(5_000);
   fw2.kernel.unobserved(udp(110));
-  await Promise.all([fw2.replicator.reconcileNow(), clock.advance(500)]);
+  await Promise.all([fw2.replicator.resyncNow(), clock.advance(500)]);
   const reconnect = async () => {
     fw1.connected = true;
     fw1.catchUp();
@@ -101,7 +101,7 @@ it("an uncommitted flow that has expired does not keep the tuple's next flow fro
   fw2.catchUp();
   await clock.advance(2_000);
   fw1.kernel.unobserved(udp());
-  await Promise.all([fw1.replicator.reconcileNow(), clock.advance(500)]);
+  await Promise.all([fw1.replicator.resyncNow(), clock.advance(500)]);
   expect(holders(cluster)).toEqual(['fw1', 'fw2', 'fw3']);
 });
 
@@ -138,7 +138,7 @@ it('a standby reports a keepalive within a fifth of the stream timeout', async (
   fw2.kernel.born(flowOf({ sport: 2 }));
   fw1.kernel.born(udp(8));
   await clock.advance(500);
-  await Promise.all([fw2.replicator.reconcileNow(), clock.advance(100)]);
+  await Promise.all([fw2.replicator.resyncNow(), clock.advance(100)]);
   fw2.kernel.get(udp()).timeoutSeconds = 20;
   await clock.advance(4_600);
   expect(fw1.kernel.get(udp()).timeoutSeconds).toBeGreaterThanOrEqual(20);

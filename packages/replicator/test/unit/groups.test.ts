@@ -133,8 +133,8 @@ describe('A6 groups have selectors', () => {
     fw1.kernel.unobserved(nobodysFlow(5));
     fw2.kernel.unobserved(redFlow(2));
     await Promise.all([
-      fw1.replicator.reconcileNow('test'),
-      fw2.replicator.reconcileNow('test'),
+      fw1.replicator.resyncNow('test'),
+      fw2.replicator.resyncNow('test'),
       cluster.clock.advance(1_000),
     ]);
     for (const { table } of cluster.nodes) {
@@ -151,7 +151,7 @@ describe('A6 groups have selectors', () => {
     for (const sport of [1, 2, 3]) fw1.kernel.born(blueFlow(sport));
     for (const sport of [4, 5, 6]) fw2.kernel.born(redFlow(sport));
     await cluster.clock.advance(500);
-    const rounds = fw3.replicator.groups.map(({ parts }) => parts.reconciler.run('test', 'repair'));
+    const rounds = fw3.replicator.groups.map(({ parts }) => parts.resync.run('test', 'repair'));
     await cluster.clock.advance(500);
     for (const round of await Promise.all(rounds)) {
       expect(round).toMatchObject({ created: 0, updated: 0, deleted: 0 });
@@ -225,11 +225,11 @@ describe('A6 groups have selectors', () => {
     for (const sport of [1, 2]) fw1.kernel.born(blueFlow(sport));
     await cluster.clock.advance(500);
     fw1.setAddresses([...own, '192.168.1.100']);
-    fw1.kernel.cutShort(blueFlow(1));
+    fw1.kernel.needsRestore(blueFlow(1));
     await cluster.clock.advance(2_000);
     expect(fw1.table.size).toBe(1);
     fw1.setAddresses(own);
-    fw1.kernel.cutShort(blueFlow(2));
+    fw1.kernel.needsRestore(blueFlow(2));
     await cluster.clock.advance(2_000);
     expect(fw1.table.size).toBe(1);
   });

@@ -43,7 +43,7 @@ describe('K1 domain', () => {
     const stale = flowOf({ sport: 4 });
     for (const flow of [ssh, raft, unreplied, stale]) kernel.unobserved(flow);
     await cluster.clock.advance(20_000);
-    await cluster.node('fw2').replicator.reconcileNow('test');
+    await cluster.node('fw2').replicator.resyncNow('test');
     await cluster.clock.advance(100);
     expect([ssh, raft, unreplied, stale].map((flow) => kernel.has(flow))).toEqual([
       true,

@@ -401,7 +401,7 @@ describe('V6 and holds', () => {
     expect(kernel.get(flowOf({ sport: 1, protocol: 17 }))?.timeoutSeconds).toBe(630);
     expect(kernel.get(flowOf({ sport: 2 }))?.timeoutSeconds).toBe(432_000);
     kernel.get(flowOf({ sport: 1, protocol: 17 }))!.timeoutSeconds = 20;
-    await replicator.reconcileNow('test');
+    await replicator.resyncNow('test');
     await cluster.clock.advance(100);
     expect(kernel.get(flowOf({ sport: 1, protocol: 17 }))?.timeoutSeconds).toBeGreaterThan(600);
   });

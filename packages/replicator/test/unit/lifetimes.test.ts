@@ -213,7 +213,7 @@ describe('K14 a short timeout for established TCP', () => {
     const cluster = await activeCluster();
     for (const { kernel, replicator } of cluster.nodes) {
       kernel.flowTimeouts = { ...kernel.flowTimeouts, tcpEstablishedSeconds };
-      await replicator.reconcileNow('test');
+      await replicator.resyncNow('test');
     }
     cluster.node('fw1').kernel.born(flowOf({ timeoutSeconds: tcpEstablishedSeconds }));
     await cluster.clock.advance(100);
@@ -281,7 +281,7 @@ describe('K14 flowtables', () => {
     fw1.setAddresses([...fixed, '192.168.1.100']);
     fw1.kernel.born(offloaded());
     await cluster.clock.advance(100);
-    fw1.kernel.cutShort(offloaded());
+    fw1.kernel.needsRestore(offloaded());
     fw1.setAddresses(fixed);
     await cluster.clock.advance(5_000);
     expect(cluster.node('fw2').table.size).toBe(1);
@@ -384,7 +384,7 @@ describe('reconcile', () => {
     fw2.connected = true;
     await cluster.clock.advance(300);
     expect(fw2.kernel.has(flowOf())).toBe(true);
-    expect(fw2.replicator.first.parts.reconciler.last?.reason).toBe('quorum regained');
+    expect(fw2.replicator.first.parts.resync.last?.reason).toBe('quorum regained');
   });
 
   it('does not take a quorum that is away during an election for one regained', async () => {
@@ -395,7 +395,7 @@ describe('reconcile', () => {
     await cluster.clock.advance(600);
     fw2.connected = true;
     await cluster.clock.advance(1_000);
-    expect(fw2.replicator.first.parts.reconciler.last?.reason).not.toBe('quorum regained');
+    expect(fw2.replicator.first.parts.resync.last?.reason).not.toBe('quorum regained');
   });
 
   it('compares at a pace when the quorum comes and goes: a round that takes long is followed by a long pause', async () => {
@@ -419,7 +419,7 @@ describe('reconcile', () => {
     await clock.advance(6_000);
     expect(fw2.kernel.dumps).toBe(1);
     expect(fw2.kernel.has(flowOf())).toBe(true);
-    expect(fw2.replicator.first.parts.reconciler.last?.reason).toBe('quorum regained');
+    expect(fw2.replicator.first.parts.resync.last?.reason).toBe('quorum regained');
   });
 
   it('gives way to others after each slice of time', async () => {
@@ -438,7 +438,7 @@ describe('reconcile', () => {
     count();
     // Each of the ten pages of rows takes a whole slice.
     cluster.clock.lookMs = 2;
-    await fw2.replicator.reconcileNow('test');
+    await fw2.replicator.resyncNow('test');
     isRunning = false;
     expect(turns).toBeGreaterThanOrEqual(10);
   });
@@ -449,16 +449,16 @@ describe('reconcile', () => {
     kernel.pause();
     cluster.node('fw1').kernel.born(flowOf());
     await cluster.clock.advance(100);
-    const resync = replicator.reconcileNow('test');
+    const resync = replicator.resyncNow('test');
     await cluster.clock.advance(100);
     kernel.resume();
     await resync;
     await cluster.clock.advance(100);
     expect(kernel.log).toHaveLength(1);
-    expect(replicator.first.parts.reconciler.last).toMatchObject({ reason: 'test', created: 0 });
+    expect(replicator.first.parts.resync.last).toMatchObject({ reason: 'test', created: 0 });
     expect(cluster.node('fw2').counters.kernelDigestsDifferent).toBe(0);
     kernel.vanished(flowOf());
-    await replicator.reconcileNow('again');
+    await replicator.resyncNow('again');
     expect(kernel.has(flowOf())).toBe(true);
   });
 
@@ -467,12 +467,12 @@ describe('reconcile', () => {
     const fw1 = cluster.node('fw1');
     for (let sport = 1; sport <= 3; sport += 1) fw1.kernel.born(flowOf({ sport }));
     await cluster.clock.advance(100);
-    const { reconciler } = fw1.replicator.first.parts;
+    const { resync } = fw1.replicator.first.parts;
     let seen: unknown = null;
     fw1.kernel.duringDump = () => {
-      seen = { ...reconciler.progress };
+      seen = { ...resync.progress };
     };
-    await fw1.replicator.reconcileNow('test');
+    await fw1.replicator.resyncNow('test');
     expect(seen).toEqual({
       reason: 'test',
       entries: 0,
@@ -480,6 +480,6 @@ describe('reconcile', () => {
       rows: 0,
       rowsExpected: 3,
     });
-    expect(reconciler.progress).toBe(null);
+    expect(resync.progress).toBe(null);
   });
 });

@@ -212,13 +212,13 @@ it('K21 nothing is restored after too long an outage', () =>
 
 it('K21 the saves go on while a resync waits for the quorum', () =>
   onLoneMaster('standby', async ({ world, master, on, open, reboot }) => {
-    const { capture, schedule, reconciler } = master.daemon.member.groups[0].parts;
+    const { capture, schedule, resync } = master.daemon.member.groups[0].parts;
     while (capture.window.outbox.hasRoom) await open();
     schedule.request('test');
     await world.sleep(3_000);
     const newest = await open();
     await world.sleep(3_000);
-    expect(reconciler.progress).not.toBeNull();
+    expect(resync.progress).not.toBeNull();
     await reboot();
     expect(on(master, newest)).toEqual(newest);
   }));

@@ -16,11 +16,11 @@ describe('K6 losing an address does not end a flow', () => {
     fw1.setAddresses([...fw1.addresses, virtual]);
     for (let sport = 1; sport <= 5; sport += 1) fw1.kernel.born(cut(sport));
     await cluster.clock.advance(100);
-    fw1.kernel.cutShort(cut(1));
-    fw1.kernel.cutShort(cut(2));
+    fw1.kernel.needsRestore(cut(1));
+    fw1.kernel.needsRestore(cut(2));
     await cluster.clock.advance(5);
     fw1.setAddresses(fw1.addresses.filter((address) => address !== virtual));
-    fw1.kernel.cutShort(cut(3));
+    fw1.kernel.needsRestore(cut(3));
     await cluster.clock.advance(700);
     fw1.setVrrp('BACKUP');
     fw2.setVrrp('MASTER');
@@ -37,7 +37,7 @@ describe('K6 losing an address does not end a flow', () => {
     const { capture } = fw1.replicator.options;
     fw1.replicator.reconfigure({ capture: { ...capture, destroyHoldMs: 3_000 } });
     expect(fw1.replicator.first.role.name).toBe('active');
-    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.needsRestore(cut(1));
     await cluster.clock.advance(2_900);
     expect(fw2.table.size).toBe(1);
     await cluster.clock.advance(500);
@@ -55,7 +55,7 @@ describe('K6 losing an address does not end a flow', () => {
     fw1.kernel.born(cut(1));
     await cluster.clock.advance(1_000);
     fw1.setAddresses(fixed);
-    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.needsRestore(cut(1));
     await cluster.clock.advance(5);
     fw1.setAddresses([...fixed, virtual]);
     await cluster.clock.advance(200);
@@ -74,7 +74,7 @@ describe('K6 losing an address does not end a flow', () => {
     await cluster.clock.advance(1_000);
     fw1.kernel.born(cut(1));
     fw1.setAddresses(fixed);
-    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.needsRestore(cut(1));
     await cluster.clock.advance(60);
     fw1.setAddresses([...fixed, virtual]);
     await cluster.clock.advance(60_000);
@@ -90,7 +90,7 @@ describe('K6 losing an address does not end a flow', () => {
     await cluster.clock.advance(1_000);
     fw1.kernel.died(flowOf({ sport: 1, state: 7 }));
     fw1.kernel.born(cut(1));
-    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.needsRestore(cut(1));
     fw1.setAddresses(fixed);
     fw1.kernel.duringDump = () =>
       new Promise((resolve) => void cluster.clock.setTimer(2_000, resolve));
@@ -112,7 +112,7 @@ describe('K6 losing an address does not end a flow', () => {
     fw1.kernel.born(cut(1));
     await cluster.clock.advance(20);
     fw1.setAddresses(fixed);
-    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.needsRestore(cut(1));
     fw1.setVrrp('BACKUP');
     await cluster.clock.advance(1_500);
     fw1.setAddresses([...fixed, virtual]);
@@ -138,7 +138,7 @@ describe('K6 losing an address does not end a flow', () => {
     fw1.setAddresses([...fixed, virtual]);
     await cluster.clock.advance(500);
     for (const left of [1, 0]) {
-      fw1.kernel.cutShort(flow);
+      fw1.kernel.needsRestore(flow);
       await cluster.clock.advance(30_000);
       expect(cluster.nodes.map(({ kernel }) => kernel.count())).toEqual([left, left, left]);
     }
@@ -151,7 +151,7 @@ describe('K6 losing an address does not end a flow', () => {
     fw1.kernel.born(cut(1));
     await cluster.clock.advance(1_000);
     fw1.setAddresses(fw1.addresses.filter((address) => address !== virtual));
-    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.needsRestore(cut(1));
     fw1.kernel.duringDump = () =>
       new Promise((resolve) => void cluster.clock.setTimer(2_000, resolve));
     fw1.setVrrp('BACKUP');
@@ -177,8 +177,8 @@ describe('K6 losing an address does not end a flow', () => {
       for (let sport = 1; sport <= 5; sport += 1) fw1.kernel.born(cut(sport));
       await cluster.clock.advance(1_000);
       fw1.setAddresses(fw1.addresses.filter((address) => address !== virtual));
-      fw1.kernel.cutShort(cut(1));
-      fw1.kernel.cutShort(cut(2));
+      fw1.kernel.needsRestore(cut(1));
+      fw1.kernel.needsRestore(cut(2));
       fw1.kernel.duringDump = () =>
         new Promise((resolve) => void cluster.clock.setTimer(dumpMs, resolve));
       fw1.setVrrp('BACKUP');
@@ -199,7 +199,7 @@ describe('K6 losing an address does not end a flow', () => {
     fw1.kernel.born(cut(1));
     await cluster.clock.advance(20);
     fw1.setAddresses(fw1.addresses.filter((address) => address !== virtual));
-    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.needsRestore(cut(1));
     await cluster.clock.advance(5);
     cluster.drops = () => false;
     fw1.kernel.duringDump = () =>
@@ -239,8 +239,8 @@ describe('K6 losing an address does not end a flow', () => {
     await cluster.clock.advance(300);
     expect(fw1.replicator.first.isActive).toBe(false);
     fw1.setAddresses(fw1.addresses.filter((address) => address !== virtual));
-    fw1.kernel.cutShort(cut(1));
-    fw1.kernel.cutShort(cut(2));
+    fw1.kernel.needsRestore(cut(1));
+    fw1.kernel.needsRestore(cut(2));
     fw1.kernel.duringDump = () =>
       new Promise((resolve) => void cluster.clock.setTimer(2_000, resolve));
     fw1.setVrrp('BACKUP');
@@ -277,7 +277,7 @@ describe('K6 losing an address does not end a flow', () => {
     const fw1 = cluster.node('fw1');
     fw1.kernel.born(cut(1));
     await cluster.clock.advance(100);
-    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.needsRestore(cut(1));
     await cluster.clock.advance(500);
     expect(cluster.node('fw2').table.size).toBe(1);
     await cluster.clock.advance(700);
@@ -291,7 +291,7 @@ describe('K6 losing an address does not end a flow', () => {
     fw1.kernel.born(flowOf({ sport: 2, state: 7, timeoutSeconds: 60 }));
     await cluster.clock.advance(100);
     fw1.replicator.first.parts.capture.handle(3, cut(1), 4711);
-    fw1.kernel.cutShort(flowOf({ sport: 2, state: 7, timeoutSeconds: 60 }));
+    fw1.kernel.needsRestore(flowOf({ sport: 2, state: 7, timeoutSeconds: 60 }));
     await cluster.clock.advance(100);
     expect(cluster.node('fw2').table.size).toBe(0);
   });
@@ -301,7 +301,7 @@ describe('K6 losing an address does not end a flow', () => {
     const fw1 = cluster.node('fw1');
     fw1.kernel.born(flowOf({ sport: 1, mark: 7 }));
     await cluster.clock.advance(100);
-    fw1.kernel.cutShort(cut(1));
+    fw1.kernel.needsRestore(cut(1));
     fw1.kernel.born(flowOf({ sport: 1, natTo: virtual, natPort: 9 }));
     await cluster.clock.advance(2_000);
     expect(cluster.node('fw2').kernel.get(flowOf({ sport: 1 }))!.replyL4 & 0xffff).toBe(9);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Mover } from '../../src/moves/guard/judgement.ts';
-import { noCounts } from '../../src/moves/guard/session-history.ts';
-import { SessionWatch } from '../../src/moves/guard/session-watch.ts';
+import type { Mover } from '../../src/moves/supervisor/judgement.ts';
+import { noCounts } from '../../src/moves/supervisor/session-history.ts';
+import { SessionWatch } from '../../src/moves/supervisor/session-watch.ts';
 
 /** Where the packets of the client and of the server pass: the origin, the target, dropped by the target, or none. `r`: they only retransmit. `c`: it is closed. */
 type Packets = `${'o' | 't' | 'd' | '-'}${'o' | 't' | 'd' | '-'}${'r' | 'c' | ''}`;

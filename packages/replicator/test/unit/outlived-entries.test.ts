@@ -78,6 +78,6 @@ it("a second MASTER keeps an answered flow when the log gets the other MASTER's 
   fw2.setMastering(true);
   fw2.kernel.get(flow).timeoutSeconds = 100;
   fw1.kernel.unobserved(use(5_001, { protocol: 17, status: Status.confirmed }));
-  await Promise.all([fw1.replicator.reconcileNow(), clock.advance(200)]);
+  await Promise.all([fw1.replicator.resyncNow(), clock.advance(200)]);
   expect(fw2.kernel.get(flow)?.replyL4).toBe(flow.replyL4);
 });

@@ -75,7 +75,7 @@ describe('a filter that changes while the nodes run', () => {
     await cluster.clock.advance(30_000);
     expect(fw2.table.size).toBe(1);
     expect(fw2.kernel.count()).toBe(3);
-    await Promise.all([fw2.replicator.reconcileNow(), cluster.clock.advance(100)]);
+    await Promise.all([fw2.replicator.resyncNow(), cluster.clock.advance(100)]);
     expect(fw2.counters.kernelDigestsDifferent).toBe(0);
     reload(fw2, wide);
     await cluster.clock.advance(500);

@@ -1,6 +1,6 @@
 import { FlowRecord } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
-import { reconcilerDefaults } from '../../src/base/options.ts';
+import { resyncDefaults } from '../../src/base/options.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -9,7 +9,7 @@ const halfClosed = flowOf({ state: 4, timeoutSeconds: 120 });
 
 /** Its 22 flows count as almost a million. */
 async function largeSite() {
-  const it = await site({ reconciler: { ...reconcilerDefaults, fullPauseMsPerEntry: 20_000 } });
+  const it = await site({ resync: { ...resyncDefaults, fullPauseMsPerEntry: 20_000 } });
   for (let sport = 2; sport <= 20; sport += 1) it.fw1.kernel.born(flowOf({ sport }));
   for (const flow of [stream, halfClosed]) it.fw1.kernel.born(flow);
   await it.clock.advance(35_000);
@@ -43,7 +43,7 @@ it('finds such a stream whose first event was lost', async () => {
   const { clock, fw1, fw2, dumps } = await largeSite();
   const syslog = flowOf({ protocol: 17, dport: 514, status: Status.confirmed, timeoutSeconds: 30 });
   fw1.kernel.unobserved(syslog);
-  await fw1.replicator.reconcileNow();
+  await fw1.replicator.resyncNow();
   const [before] = dumps();
   await clock.advance(15_000);
   expect(fw2.kernel.has(syslog)).toBe(true);
@@ -53,9 +53,9 @@ it('finds such a stream whose first event was lost', async () => {
 it('finds such a stream in a flood', async () => {
   const { clock, fw1, fw2 } = await largeSite();
   const unanswered = { protocol: 17, status: Status.confirmed, timeoutSeconds: 30 };
-  const { reconciler } = fw1.replicator.parts.firewall!.groups[0]!.parts;
+  const { resync } = fw1.replicator.parts.firewall!.groups[0]!.parts;
   const flood = flowOf({ ...unanswered, dport: 9 });
-  for (let count = 0; count < 70_000; count += 1) reconciler.noteNew(flood);
+  for (let count = 0; count < 70_000; count += 1) resync.noteNew(flood);
   const syslog = flowOf({ ...unanswered, dport: 514 });
   fw1.kernel.born(syslog);
   await clock.advance(25_000);
@@ -76,7 +76,7 @@ it("renews a standby's old connection before it expires", async () => {
   const { clock, fw2 } = await largeSite();
   const entry = fw2.kernel.get(flowOf({ sport: 2 }))!;
   entry.timeoutSeconds = 310;
-  await fw2.replicator.reconcileNow();
+  await fw2.replicator.resyncNow();
   entry.timeoutSeconds = 200;
   await clock.advance(140_000);
   expect(entry.timeoutSeconds).toBe(432_000);
@@ -92,12 +92,12 @@ it('repairs a standby soon when a proof finds a difference', async () => {
 
 /** A full resync is due every 21 s, and each node has just had one. */
 async function idleSite(...others) {
-  const it = await site({ reconciler: { ...reconcilerDefaults, fullPauseMsPerEntry: 1_000 } });
+  const it = await site({ resync: { ...resyncDefaults, fullPauseMsPerEntry: 1_000 } });
   for (let sport = 2; sport <= 21 - others.length; sport += 1)
     it.fw1.kernel.born(flowOf({ sport }));
   for (const flow of others) it.fw1.kernel.born(flow);
   await it.clock.advance(5_000);
-  for (const { replicator } of it.cluster.nodes) await replicator.reconcileNow();
+  for (const { replicator } of it.cluster.nodes) await replicator.resyncNow();
   const dumps = () => it.cluster.nodes.map(({ kernel }) => kernel.dumps);
   return { ...it, dumps, before: dumps() };
 }

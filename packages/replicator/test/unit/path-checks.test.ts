@@ -212,11 +212,11 @@ describe('nothing moves or fails', () => {
         { kind: 'newer' },
         { kind: 'state', summary: {} },
         { kind: 'paths', paths: [{ id: 1, legs: [] }], isWhole: true },
-        { kind: 'doubts', doubts: [{ id: '', round: 1, link, neighbors: ['10.0.0.1'] }] },
+        { kind: 'doubts', requests: [{ id: '', round: 1, link, neighbors: ['10.0.0.1'] }] },
         { kind: 'evidence', evidence: [{ id: 'wan', round: 1, hasReply: true }] },
         { kind: 'routes', worse: [-1], better: [99] },
       ];
-      const header = { kind: PeerMessageKind.reach, node: active.id, group: 'blue', id: '' };
+      const header = { kind: PeerMessageKind.pathChecks, node: active.id, group: 'blue', id: '' };
       const { probes, reads } = standby.paths;
       for (const text of ['', '{', ...messages.map((it) => JSON.stringify(it))]) {
         const bytes = encodePeerMessage({ ...header, operations: Buffer.from(text) });

@@ -44,7 +44,7 @@ it.each<[string, FlowSpec, boolean, string[]]>([
     return mark === 7 && found === routes[1] ? routeOf('0.0.0.0/0', 'spare', 7) : found;
   };
   const network = { route } as Network;
-  const sample = new PathSample({ table, network, carries: () => true, isDisputed: () => false });
+  const sample = new PathSample({ table, network, carries: () => true, isMismatched: () => false });
   const classes = new FlowClasses({ routes, rules, isPartial, neighbors: [] }, layout);
   for (const nowMs of [0, 2_000]) sample.scan({ layout, classes, marks: [], version: '1' }, nowMs);
 

@@ -14,7 +14,7 @@ function finding(subject, name, network = null, state = 'fails') {
 
 /** Gives a firewall results that leave its readiness alone, as with `pathChecks: report`. */
 function report({ node }, findings, onPath = findings) {
-  node.replicator.parts.firewall.groups[0].reach = {
+  node.replicator.parts.firewall.groups[0].pathChecks = {
     check: () => undefined,
     stop: () => undefined,
     failures: findings.filter(({ state }) => state === 'fails'),

@@ -29,7 +29,7 @@ describe('K12 EEXIST has two causes', () => {
     expect(fw2.kernel.has(flowOf({ sport: 2 }))).toBe(true);
     expect(fw2.kernel.has(older)).toBe(false);
     // The older one does not come back when it finds the newer one in its way.
-    await fw2.replicator.reconcileNow('test');
+    await fw2.replicator.resyncNow('test');
     expect(fw2.kernel.has(flowOf({ sport: 2 }))).toBe(true);
     expect(fw2.kernel.has(older)).toBe(false);
   });
@@ -116,7 +116,7 @@ describe('K13 one bad attribute loses no flow', () => {
     fw1.kernel.born(flow);
     await cluster.clock.advance(100);
     fw2.setMastering(true);
-    fw2.kernel.cutShort(flow);
+    fw2.kernel.needsRestore(flow);
     fw2.kernel.refuses = (_, { attributes }) => {
       if (attributes & helper) return EOPNOTSUPP;
       return attributes & labels ? ENOSPC : 0;
@@ -168,7 +168,7 @@ describe('K14 holds', () => {
     entry.status |= 1 << 10;
     entry.timeoutSeconds = 10;
     fw2.kernel.log.length = 0;
-    await fw2.replicator.reconcileNow('test');
+    await fw2.replicator.resyncNow('test');
     expect(fw2.kernel.log).toEqual(['delete 1', 'create 1']);
     expect(fw2.kernel.get(entry)!.timeoutSeconds).toBeGreaterThan(600);
   });

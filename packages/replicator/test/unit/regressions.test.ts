@@ -353,7 +353,7 @@ describe('limits', () => {
       fw1.kernel.entries.set(String(sport), flowOf({ sport }));
     }
     fw1.kernel.duringDump = () => fw1.setVrrp('BACKUP');
-    await fw1.replicator.reconcileNow('test');
+    await fw1.replicator.resyncNow('test');
     await cluster.clock.advance(activityDefaults.settleMs + 100);
     expect(fw1.replicator.first.parts.capture.running).toBe(false);
     expect(fw1.replicator.first.parts.capture.oldestUncommittedMs).toBe(0);
@@ -371,12 +371,12 @@ it('K9: a dump that broke off does not hide from the next round what the kernel 
     await dump(onPage);
     throw new Error('a page of the dump was lost');
   };
-  const broken = expect(standby.replicator.reconcileNow('broken')).rejects.toThrow('lost');
+  const broken = expect(standby.replicator.resyncNow('broken')).rejects.toThrow('lost');
   await cluster.clock.advance(100);
   await broken;
 
   standby.kernel.vanished(flowOf({ sport: 3 }));
-  const next = standby.replicator.reconcileNow('next');
+  const next = standby.replicator.resyncNow('next');
   await cluster.clock.advance(100);
   await next;
   expect(standby.kernel.count()).toBe(5);

@@ -422,7 +422,7 @@ describe('a flow that passes a standby', () => {
     fw2.kernel.born(use(3, 5_003));
     fw2.kernel.changed(use(1, 5_001));
     fw2.kernel.changed(use(1, 5_001, TIME_WAIT));
-    fw2.kernel.cutShort(use(1, 5_001, TIME_WAIT));
+    fw2.kernel.needsRestore(use(1, 5_001, TIME_WAIT));
     fw2.kernel.born(use(1, 5_002));
     fw2.kernel.born(use(2, 5_001));
     await clock.advance(500);
@@ -470,7 +470,7 @@ describe('a flow that passes a standby', () => {
     await clock.advance(200);
     for (const port of [5_001, 5_002]) {
       fw2.kernel.changed(use(port, TIME_WAIT));
-      fw2.kernel.cutShort(use(port, TIME_WAIT));
+      fw2.kernel.needsRestore(use(port, TIME_WAIT));
       fw2.kernel.born(use(port + 1));
     }
     await clock.advance(500);
@@ -580,7 +580,7 @@ describe('a flow with attributes that its later events lack', () => {
     fw1.kernel.changed(bare());
     await clock.advance(3_000);
     fw2.kernel.vanished(flowOf());
-    await Promise.all([fw2.replicator.reconcileNow(), clock.advance(50)]);
+    await Promise.all([fw2.replicator.resyncNow(), clock.advance(50)]);
     expect(fw2.kernel.has(flowOf())).toBe(true);
   });
 

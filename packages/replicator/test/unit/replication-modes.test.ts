@@ -66,7 +66,7 @@ describe('none', () => {
     fw1.kernel.born(flowOf());
     await clock.advance(31_000);
     expect(fw1.table.size).toBe(0);
-    const round = await fw1.replicator.first.parts.reconciler.run('verify', 'inspect');
+    const round = await fw1.replicator.first.parts.resync.run('verify', 'inspect');
     expect(round?.found?.count).toBe(0);
   });
 });
@@ -79,7 +79,7 @@ describe('delayed', () => {
     fw1.kernel.born(flowOf(syn));
     fw1.kernel.changed(flowOf(synAck));
     fw1.kernel.changed(flowOf({ mark: 7 }));
-    await Promise.all([fw1.replicator.reconcileNow(), clock.advance(2_990)]);
+    await Promise.all([fw1.replicator.resyncNow(), clock.advance(2_990)]);
     expect(fw1.table.size).toBe(0);
     await clock.advance(100);
     expect(fw2.kernel.get(flowOf())).toMatchObject({ mark: 7, status: established });
@@ -148,7 +148,7 @@ describe('delayed', () => {
   it('a flow of unknown age is replicated by the resync that finds it', async () => {
     const { clock, fw1, fw2 } = await site(delayed);
     fw1.kernel.unobserved(flowOf());
-    await Promise.all([fw1.replicator.reconcileNow(), clock.advance(50)]);
+    await Promise.all([fw1.replicator.resyncNow(), clock.advance(50)]);
     expect(fw2.kernel.has(flowOf())).toBe(true);
   });
 
@@ -277,7 +277,7 @@ describe('sync', () => {
     fw1.kernel.changed(flowOf({ ...synAck, sport: 1 }));
     fw1.kernel.changed(flowOf({ sport: 1 }));
     fw1.kernel.unobserved(flowOf({ sport: 2 }));
-    await Promise.all([fw1.replicator.reconcileNow(), clock.advance(50)]);
+    await Promise.all([fw1.replicator.resyncNow(), clock.advance(50)]);
     expect([fw1.table.size, counted(fw1)]).toEqual([2, [['not-held', 2]]]);
   });
 });

@@ -7,7 +7,7 @@ import { flowOf } from '../support/flows.ts';
 const flows = [1, 2, 3].map((sport) => flowOf({ sport }));
 
 async function resync({ clock }, node) {
-  const result = node.replicator.first.parts.reconciler.run('test', 'repair');
+  const result = node.replicator.first.parts.resync.run('test', 'repair');
   await clock.advance(100);
   return await result;
 }

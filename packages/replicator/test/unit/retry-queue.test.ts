@@ -24,7 +24,7 @@ describe('a row that a standby cannot write at once', () => {
     cluster.takesDirect = false;
     fw2.kernel.born(use(5_000, { protocol: 17 }));
     fw1.kernel.unobserved(use(5_001, { protocol: 17 }));
-    await Promise.all([fw1.replicator.reconcileNow(), clock.advance(200)]);
+    await Promise.all([fw1.replicator.resyncNow(), clock.advance(200)]);
     const { applier } = fw2.replicator.first;
     const index = fw2.table.localIndex(fw2.table.find(flowOf({ protocol: 17 })));
     expect(applier.kernelIndex).toBeLessThan(index);

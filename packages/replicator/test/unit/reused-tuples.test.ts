@@ -151,7 +151,7 @@ describe('an open connection is not ended', () => {
   it("by the earlier one's entry in a dump of that MASTER", async () => {
     const { clock, fw2, catchUp } = await masterThatLags();
     fw2.kernel.duringDump = catchUp;
-    void fw2.replicator.first.parts.reconciler.run('promotion', 'inspect');
+    void fw2.replicator.first.parts.resync.run('promotion', 'inspect');
     await clock.advance(200);
     expect(fw2.kernel.get(flowOf())?.tcpState).toBe(ESTABLISHED);
   });
@@ -263,7 +263,7 @@ describe('a connection that a resync finds under the row of an earlier one', () 
     await clock.advance(3_000);
     fw2.kernel.unobserved(use(5_001));
     fw2.kernel.duringDump = () => fw2.kernel.unobserved(use(5_002));
-    await Promise.all([fw2.replicator.reconcileNow(), clock.advance(20)]);
+    await Promise.all([fw2.replicator.resyncNow(), clock.advance(20)]);
     expect(fw1.kernel.get(flowOf())).not.toMatchObject({ replyL4: use(5_001).replyL4 });
   });
 
@@ -274,7 +274,7 @@ describe('a connection that a resync finds under the row of an earlier one', () 
     fw2.connected = false;
     fw2.table.setLocalFlags(fw2.table.find(flowOf()), 0);
     fw2.kernel.unobserved(use(5_001));
-    await Promise.all([fw2.replicator.reconcileNow(), clock.advance(20)]);
+    await Promise.all([fw2.replicator.resyncNow(), clock.advance(20)]);
     expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
     expect(fw2.kernel.log).not.toContain('excuse 40000');
   });
@@ -330,7 +330,7 @@ it('a standby gets the NAT port of a row that is replaced while its kernel creat
   fw1.kernel.born(use(5_000));
   await cluster.clock.advance(200);
   fw1.kernel.unobserved(use(5_001));
-  await Promise.all([fw1.replicator.reconcileNow(), cluster.clock.advance(200)]);
+  await Promise.all([fw1.replicator.resyncNow(), cluster.clock.advance(200)]);
   fw2.kernel.resume();
   await cluster.clock.advance(10);
   expect(fw2.kernel.get(flowOf())).toMatchObject({ replyL4: use(5_001).replyL4 });
@@ -344,7 +344,7 @@ it("a flow gets its NAT port on a standby if the same batch gives that port's fo
   await cluster.clock.advance(200);
   fw1.kernel.vanished(moved);
   for (const flow of [next, moved]) fw1.kernel.unobserved(flow);
-  await Promise.all([fw1.replicator.reconcileNow(), cluster.clock.advance(200)]);
+  await Promise.all([fw1.replicator.resyncNow(), cluster.clock.advance(200)]);
   expect([next, moved].map((it) => fw2.kernel.get(it)?.replyL4)).toEqual([
     next.replyL4,
     moved.replyL4,
@@ -378,7 +378,7 @@ it("a resync does not report the earlier connection's entry while the row is bei
   fw2.kernel.pause();
   reconnect(fw2);
   await clock.advance(1);
-  const resync = fw2.replicator.reconcileNow();
+  const resync = fw2.replicator.resyncNow();
   await clock.advance(1);
   fw2.kernel.resume();
   await Promise.all([resync, clock.advance(1_000)]);

@@ -61,7 +61,7 @@ describe('a connection that closes before its commit', () => {
   it('has the timeout of its last state on a standby', async () => {
     const { clock, fw1, fw2 } = await opened();
     fw2.kernel.flowTimeouts = { ...fw2.kernel.flowTimeouts, tcpCloseSeconds: 10 };
-    await fw2.replicator.reconcileNow();
+    await fw2.replicator.resyncNow();
     fw1.kernel.changed(flowOf({ state: FIN_WAIT, timeoutSeconds: 120 }));
     fw1.kernel.changed(flowOf({ state: CLOSE, timeoutSeconds: 10 }));
     await clock.advance(100);
@@ -230,7 +230,7 @@ describe('between two commits', () => {
     clock.freeze(5_000);
     fw1.kernel.died(closed());
     fw1.kernel.born(flowOf());
-    fw1.kernel.cutShort(flowOf({ timeoutSeconds: 431_998 }));
+    fw1.kernel.needsRestore(flowOf({ timeoutSeconds: 431_998 }));
     await clock.advance(10);
     fw1.setVrrp('BACKUP');
     fw2.setVrrp('MASTER');

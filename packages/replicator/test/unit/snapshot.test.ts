@@ -56,7 +56,7 @@ describe('T5 snapshot', () => {
     let sent = -1;
     async function* slow(): AsyncGenerator<Uint8Array> {
       for await (const chunk of content) {
-        await fw2.replicator.first.parts.reconciler.run('test', 'repair');
+        await fw2.replicator.first.parts.resync.run('test', 'repair');
         sent = fw2.kernel.log.length;
         yield chunk;
       }

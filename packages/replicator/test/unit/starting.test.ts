@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { reconcilerDefaults } from '../../src/base/options.ts';
+import { resyncDefaults } from '../../src/base/options.ts';
 import { site as copyingSite } from '../support/copying-site.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
@@ -33,10 +33,10 @@ it('a kernel that takes long to be filled is not compared again meanwhile', asyn
   fw2.kernel.pause();
   const before = fw2.kernel.dumps;
   await fw2.start();
-  await cluster.clock.advance(2 * reconcilerDefaults.intervalMs);
+  await cluster.clock.advance(2 * resyncDefaults.intervalMs);
   expect(fw2.kernel.dumps).toBe(before + 1);
   fw2.kernel.resume();
-  await cluster.clock.advance(reconcilerDefaults.intervalMs + 1_000);
+  await cluster.clock.advance(resyncDefaults.intervalMs + 1_000);
   expect(fw2.kernel.has(flow)).toBe(true);
   expect(fw2.kernel.dumps).toBe(before + 2);
 });

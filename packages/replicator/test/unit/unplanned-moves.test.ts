@@ -55,11 +55,11 @@ it.each([
   [true, null],
   [false, 'Sessions stalled.'],
 ])('a failover clears a failed move only if traffic flows: %s', async (hasTraffic, failure) => {
-  let bars = null;
+  let blockers = null;
   await resultsAfter(({ active, standbys }) => {
-    bars = standbys[0].daemon.moveBars;
-    bars.noteFailure('Sessions stalled.');
+    blockers = standbys[0].daemon.moveBlockers;
+    blockers.noteFailure('Sessions stalled.');
     active.losePower();
   }, hasTraffic);
-  expect(bars.failure).toBe(failure);
+  expect(blockers.failure).toBe(failure);
 });

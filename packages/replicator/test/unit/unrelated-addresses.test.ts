@@ -46,7 +46,7 @@ it('K6 a delete while the daemon is down reaches the standby, although other add
 
 it('K6 a lost address delays only the deletes of the flows that use it', async () => {
   const { clock, fw1, fw2, flap } = await site();
-  for (const flow of [direct, masqueraded]) fw1.kernel.cutShort(flow);
+  for (const flow of [direct, masqueraded]) fw1.kernel.needsRestore(flow);
   await flap(wanAddress, 3);
   expect([fw2.kernel.has(direct), fw2.kernel.has(masqueraded)]).toEqual([false, true]);
   await clock.advance(25_000);
@@ -57,7 +57,7 @@ it('a resync does not count the deletes that it has delayed', async () => {
   const { clock, fw1, fw2, flap } = await site();
   const log = vi.spyOn(fw1.replicator.first.parts.logger, 'info');
   const counted = () => log.mock.calls.reduce((sum, [details]) => sum + (details.deleted ?? 0), 0);
-  fw1.kernel.cutShort(masqueraded);
+  fw1.kernel.needsRestore(masqueraded);
   await flap(wanAddress, 40);
   expect([counted(), fw2.kernel.has(masqueraded)]).toEqual([0, true]);
   await clock.advance(25_000);

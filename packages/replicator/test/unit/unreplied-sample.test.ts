@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { reconcilerDefaults } from '../../src/base/options.ts';
+import { resyncDefaults } from '../../src/base/options.ts';
 import { site } from '../support/copying-site.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -12,7 +12,7 @@ const unanswered = flowOf({
 });
 
 async function largeSite() {
-  const it = await site({ reconciler: { ...reconcilerDefaults, fullPauseMsPerEntry: 500_000 } });
+  const it = await site({ resync: { ...resyncDefaults, fullPauseMsPerEntry: 500_000 } });
   await it.clock.advance(35_000);
   return it;
 }
@@ -38,6 +38,6 @@ it('has a new flow without a dump of its own', async () => {
 it('has an older flow after a resync has found it', async () => {
   const it = await largeSite();
   it.fw1.kernel.unobserved(unanswered);
-  await it.fw1.replicator.reconcileNow();
+  await it.fw1.replicator.resyncNow();
   expect(await isSampled(it)).toBe(true);
 });

@@ -133,7 +133,7 @@ it('a standby follows the log in all other entries during a long first resync', 
   await clock.advance(1_000);
   fw1.kernel.died(closed(5_000));
   fw1.kernel.unobserved(halfClosed);
-  await Promise.all([fw1.replicator.reconcileNow(), clock.advance(1_000)]);
+  await Promise.all([fw1.replicator.resyncNow(), clock.advance(1_000)]);
   expect([ended, halfClosed].map((it) => fw2.kernel.has(it))).toEqual([false, true]);
 });
 
@@ -161,7 +161,7 @@ it("a report that has waited does not hide a UDP stream's newer packets", async 
   fw3.sendDirect = (to, data) => (to === 'fw2' ? delayed.push(data) > 0 : send(to, data));
   fw2.deaf = true;
   fw3.kernel.unobserved(stream(100));
-  await Promise.all([fw3.replicator.reconcileNow(), clock.advance(1_000)]);
+  await Promise.all([fw3.replicator.resyncNow(), clock.advance(1_000)]);
   fw2.kernel.unobserved(stream(120));
   expect(delayed.some(isDataMessage)).toBe(true);
   for (const data of delayed) send('fw2', data);
@@ -174,7 +174,7 @@ it('an entry that is ahead of its row is no difference of the digests', async ()
   fw1.kernel.born(closed(5_000));
   await clock.advance(3_000);
   fw2.kernel.unobserved(use(5_001, { state: 1, status: 8 }));
-  await Promise.all([fw2.replicator.reconcileNow(), clock.advance(20)]);
+  await Promise.all([fw2.replicator.resyncNow(), clock.advance(20)]);
   expect(fw2.counters.kernelDigestsDifferent).toBe(0);
 });
 

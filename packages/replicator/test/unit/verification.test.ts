@@ -317,7 +317,7 @@ describe('T6 digests', () => {
   it("T6 digests: a kernel's digest is the table's, or the difference is counted", async () => {
     const cluster = await clusterWithFlows();
     const { kernel, counters, replicator } = cluster.node('fw2');
-    await replicator.reconcileNow('test');
+    await replicator.resyncNow('test');
     await cluster.clock.advance(100);
     const compared = counters.kernelDigestsCompared;
     expect(compared).toBeGreaterThan(0);
@@ -327,7 +327,7 @@ describe('T6 digests', () => {
     entry.attributes |= FlowAttribute.master;
     entry.masterProtocol = 6;
     entry.masterL4 = 21;
-    await replicator.reconcileNow('test');
+    await replicator.resyncNow('test');
     expect(counters.kernelDigestsCompared).toBe(compared + 1);
     expect(counters.kernelDigestsDifferent).toBe(1);
   });

@@ -75,7 +75,7 @@ it('routine events reach the main thread a few times a second', async () => {
 
 it.each([
   ["a program's delete", ({ kernel }) => kernel.deletedBy(77, flowOf({ timeoutSeconds: 0 }))],
-  ['a delete with time left', ({ kernel }) => kernel.cutShort(flowOf())],
+  ['a delete with time left', ({ kernel }) => kernel.needsRestore(flowOf())],
 ])('%s is no routine event', async (_, act) => {
   const { clock, fw1 } = await established();
   // The first event after a silence never waits.

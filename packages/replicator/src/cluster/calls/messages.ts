@@ -12,7 +12,7 @@ export const PeerMessageKind = {
   ownerChanges: 14,
   kernelQuery: 15,
   kernelAnswer: 16,
-  reach: 17,
+  pathChecks: 17,
   callRequest: 20,
   callAnswer: 21,
 } as const;

@@ -4,7 +4,7 @@ import type { Turn } from './state.ts';
 
 /**
  * Whether a standby with a higher priority leaves the VIPs with a MASTER that wants to keep them. It waits for the site's `preempt_delay`,
- * until its paths have been steady, and for the guard of moves. keepalived cannot do that, because it would delay the planned moves too.
+ * until its paths have been steady, and for the supervisor of moves. keepalived cannot do that, because it would delay the planned moves too.
  */
 export function delaysFailback({ state, facts, time }: Turn, policy: ModePolicy): boolean {
   const { priority, mastering, failbackDelayMs = 0 } = facts.vrrp;
@@ -13,7 +13,7 @@ export function delaysFailback({ state, facts, time }: Turn, policy: ModePolicy)
     .filter((it) => it.isMaster)
     .sort((a, b) => b.atMs - a.atMs);
   const rival = master?.priority;
-  state.awaitsGuard = false;
+  state.awaitsSupervisor = false;
   if (mastering || !priority || !rival) {
     state.outranksSinceMs = never;
     return false;
@@ -25,10 +25,10 @@ export function delaysFailback({ state, facts, time }: Turn, policy: ModePolicy)
   if (isForced || priority.ready <= rival.current) return false;
   const delayEndMs = failbackDelayMs > 0 ? state.outranksSinceMs + failbackDelayMs : 0;
   const hasWaited = time.hasPassed(Math.max(delayEndMs, state.paths.calmAtMs));
-  const isDue = hasWaited && !facts.reach?.isPending;
+  const isDue = hasWaited && !facts.pathChecks?.isPending;
   // Where the traffic follows the leader, a higher priority moves nothing.
-  state.awaitsGuard = isDue && facts.barsFailback === true && !policy.followsLeader;
-  if (isDue && !state.awaitsGuard) return false;
+  state.awaitsSupervisor = isDue && facts.blocksFailback === true && !policy.followsLeader;
+  if (isDue && !state.awaitsSupervisor) return false;
   state.delayedAtMs = facts.nowMs;
   return true;
 }

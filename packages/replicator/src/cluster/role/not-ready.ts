@@ -59,9 +59,9 @@ export function notReadyOf(
       text: 'drained by an operator; run `raftwall undrain` to end that',
     };
   }
-  if (facts.joinBar) return { reason: 'join-check', text: facts.joinBar };
-  if (state.paths.givesWay && facts.reach?.failure)
-    return { reason: 'path', text: facts.reach.failure };
+  if (facts.joinBlocker) return { reason: 'join-check', text: facts.joinBlocker };
+  if (state.paths.givesWay && facts.pathChecks?.failure)
+    return { reason: 'path', text: facts.pathChecks.failure };
   const obstacle = obstacleOf(options, state, facts) ?? gapOf(options, state, facts);
   if (obstacle !== null) return obstacle;
   if (
@@ -133,7 +133,7 @@ function lagOf({ nowMs, waitingSinceMs }: Facts): NotReady | null {
 /** A MASTER stays ready until it has a better standby. */
 export function pathFaultOf({ paths }: Readonly<RoleState>, facts: Facts): NotReady | null {
   if (facts.vrrp.mastering || facts.isReclaiming) return null;
-  if (facts.reach?.failure) return { reason: 'path', text: facts.reach.failure };
+  if (facts.pathChecks?.failure) return { reason: 'path', text: facts.pathChecks.failure };
   if (facts.failedMove) {
     const text = `the last move to it has failed: ${facts.failedMove.replace(/\.$/, '')}`;
     return { reason: 'move-failed', text };
@@ -148,7 +148,7 @@ export function pathFaultOf({ paths }: Readonly<RoleState>, facts: Facts): NotRe
 
 /** Every move that nothing forces needs a ready standby, so it waits for the checks too. */
 export function awaitsPaths(options: RoleOptions, facts: Facts): boolean {
-  return facts.reach?.isPending === true && otherActiveOf(options, facts) !== null;
+  return facts.pathChecks?.isPending === true && otherActiveOf(options, facts) !== null;
 }
 
 export function impairmentOf(facts: Facts): NotReady | null {
@@ -164,8 +164,8 @@ export function impairmentOf(facts: Facts): NotReady | null {
  * A failed proof never moves traffic. So it does not count on a MASTER, or where standbys forward.
  * Nor does it keep the traffic on a MASTER with a dead path.
  */
-function proofFaultOf({ proofFailure, vrrp, needsActiveNode, reach }: Facts): NotReady | null {
-  const isExempt = vrrp.mastering || needsActiveNode || reach?.isActiveFailing === true;
+function proofFaultOf({ proofFailure, vrrp, needsActiveNode, pathChecks }: Facts): NotReady | null {
+  const isExempt = vrrp.mastering || needsActiveNode || pathChecks?.isActiveFailing === true;
   return proofFailure && !isExempt ? { reason: 'proof', text: proofFailure } : null;
 }
 

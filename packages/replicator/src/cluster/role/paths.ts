@@ -25,10 +25,10 @@ export const noPathMemory: PathMemory = {
 /** Decides what follows from the checks of this firewall's interfaces and routes. */
 export function observePaths(turn: Turn, policy: ModePolicy): void {
   const { state, facts, time } = turn;
-  const { reach, nowMs } = facts;
-  if (!reach) return;
+  const { pathChecks, nowMs } = facts;
+  if (!pathChecks) return;
   const paths = { ...state.paths };
-  const isFailing = reach.failure !== null;
+  const isFailing = pathChecks.failure !== null;
   const isRecent = !time.hasPassed(paths.failedAtMs + calmMs);
   const failsAgain = isFailing && !paths.isFailing;
   paths.isFlapping = isRecent && (paths.isFlapping || failsAgain);
@@ -36,7 +36,7 @@ export function observePaths(turn: Turn, policy: ModePolicy): void {
   paths.isFailing = isFailing;
 
   // The traffic returns to a last resort by no fault of its port, so it may leave again at once.
-  const hasResult = isFailing || !reach.isPending;
+  const hasResult = isFailing || !pathChecks.isPending;
   if (!facts.vrrp.mastering && hasResult) paths.failedAsStandby = isFailing;
   const isLastResort = facts.vrrp.mastering && paths.failedAsStandby;
   if (isOnlyFirewall(turn) || isLastResort) paths.gaveWayAtMs = longAgo;
@@ -46,20 +46,20 @@ export function observePaths(turn: Turn, policy: ModePolicy): void {
   const isUnsteady = paths.givesWay || paths.isFlapping || nowMs < paths.calmAtMs;
   if (isUnsteady) paths.calmAtMs = paths.failedAtMs + calmMs;
 
-  if (reach.versusActive === 'worse') paths.worseAtMs = nowMs;
+  if (pathChecks.versusActive === 'worse') paths.worseAtMs = nowMs;
   // When its ports open, the next advert ends the split brain. A claim before that would move the traffic for nothing.
   const isWorse =
-    reach.versusActive !== 'no-worse' || !time.hasPassed(paths.worseAtMs + takeoverMsOf(turn));
+    pathChecks.versusActive !== 'no-worse' || !time.hasPassed(paths.worseAtMs + takeoverMsOf(turn));
   const defers =
     policy.electsWithoutQuorum && facts.vrrp.mastering && isWorse && isActiveStillMaster(turn);
   paths.defersSinceMs = time.since(defers, paths.defersSinceMs);
-  const isBetter = reach.isActiveFailing === true && !isFailing && !reach.isPending;
+  const isBetter = pathChecks.isActiveFailing === true && !isFailing && !pathChecks.isPending;
   paths.betterSinceMs = time.since(isBetter && state.role.name === 'fenced', paths.betterSinceMs);
   state.paths = paths;
 }
 
 /** An operator has sent the traffic here, so the earlier failures no longer count. */
-export function forgivePaths({ state }: Turn): void {
+export function forgetPathFailures({ state }: Turn): void {
   state.paths = noPathMemory;
 }
 
@@ -78,7 +78,7 @@ function hasBetterStandby({ state, facts }: Turn): boolean {
   if (!facts.vrrp.mastering || state.isCutOff || facts.isReclaiming) return false;
   return facts.cluster.members.some(
     ({ id, reachable }) =>
-      reachable && facts.log.member(id)?.ready && facts.reach?.successors.includes(id),
+      reachable && facts.log.member(id)?.ready && facts.pathChecks?.successors.includes(id),
   );
 }
 

@@ -89,8 +89,8 @@ function standbyRank(turn: Turn, offered: TrackValue): Rank {
 /** No standby has more flows, and this one can tie with the silent MASTER. */
 function isNext(turn: Turn): boolean {
   const { state, facts } = turn;
-  const isBarred = state.shunsTraffic || facts.missingHooks !== null;
-  return state.wasComplete && !isBarred && !isIsolated(turn) && !outranksLastActive(turn);
+  const isDisqualified = state.shunsTraffic || facts.missingHooks !== null;
+  return state.wasComplete && !isDisqualified && !isIsolated(turn) && !outranksLastActive(turn);
 }
 
 /** A newer MASTER has the traffic, its rules are gone, or an operator has removed it. In a trial, conntrackd has the flows. */

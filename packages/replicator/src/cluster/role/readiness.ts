@@ -28,9 +28,10 @@ export function stepReadiness(turn: Turn, policy: ModePolicy, mayAdvance: boolea
   const { options, state, facts, time } = turn;
   // A removed MASTER has to yield while the standbys are still ready.
   const isMember = facts.cluster.members.some(({ id }) => id === options.node);
-  const isBarred =
+  const isDisqualified =
     !isMember || state.failure !== null || state.shunsTraffic || state.table === 'replacing';
-  const isWaiting = isBarred || isBehind(turn, policy) || gapOf(options, state, facts) !== null;
+  const isWaiting =
+    isDisqualified || isBehind(turn, policy) || gapOf(options, state, facts) !== null;
   if (isWaiting || isSpoiled(turn)) resetReadiness(turn);
   while (mayAdvance && !isWaiting) {
     const next = nextReadiness(turn, policy);

@@ -86,7 +86,7 @@ export interface Contact {
 }
 
 /** The results of the checks of a firewall's interfaces and routes. */
-export interface ReachFacts {
+export interface PathFacts {
   /** A check has no result yet. */
   readonly isPending: boolean;
   /** A place where this firewall fails and another one works. */
@@ -168,8 +168,8 @@ export interface RoleState {
   paths: PathMemory;
   /** As BACKUP it has a higher priority than the MASTER. */
   outranksSinceMs: number;
-  /** Its failback waits only for the guard of moves. */
-  awaitsGuard: boolean;
+  /** Its failback waits only for the supervisor of moves. */
+  awaitsSupervisor: boolean;
   /** When it last delayed its failback. */
   delayedAtMs: number;
 
@@ -213,7 +213,7 @@ export interface Facts {
     readonly failbackDelayMs?: number | undefined;
   };
   /** Absent where the path checks must not move the traffic. */
-  readonly reach?: ReachFacts | undefined;
+  readonly pathChecks?: PathFacts | undefined;
   readonly peers: ReadonlyMap<string, Peer>;
   /** Routes lead packets through standbys too. Such traffic fails without an active node, so a silent MASTER cannot do its job. */
   readonly needsActiveNode: boolean;
@@ -239,12 +239,12 @@ export interface Facts {
   /** Why its proofs have been failing for a while. */
   readonly proofFailure?: string | null;
   /** Why a firewall that has joined must not take traffic yet. */
-  readonly joinBar?: string | null;
+  readonly joinBlocker?: string | null;
   /** Why the last move to this firewall has failed. */
   readonly failedMove?: string | null;
-  /** The guard of moves has not allowed a failback in this epoch. */
-  readonly barsFailback?: boolean;
-  /** As in `MoveBars`. */
+  /** The supervisor of moves has not allowed a failback in this epoch. */
+  readonly blocksFailback?: boolean;
+  /** As in `MoveBlockers`. */
   readonly isReclaiming?: boolean;
   readonly restore: RestorePhase;
 }

@@ -4,7 +4,13 @@ import { noContact, observeContact } from './contact.ts';
 import { Deadlines, never } from './deadlines.ts';
 import type { ModePolicy } from './modes/policy.ts';
 import { emitOutputs } from './outputs.ts';
-import { forgivePaths, isDeferring, mayReclaim, noPathMemory, observePaths } from './paths.ts';
+import {
+  forgetPathFailures,
+  isDeferring,
+  mayReclaim,
+  noPathMemory,
+  observePaths,
+} from './paths.ts';
 import { TrackAge } from './rank.ts';
 import { noteActiveReport, resetReadiness, stepReadiness } from './readiness.ts';
 import {
@@ -62,7 +68,7 @@ export const initialState: Readonly<RoleState> = {
   checkedPriority: 0,
   paths: noPathMemory,
   outranksSinceMs: never,
-  awaitsGuard: false,
+  awaitsSupervisor: false,
   delayedAtMs: Number.NEGATIVE_INFINITY,
   injection: 'blocked',
   trackValue: 0,
@@ -84,7 +90,7 @@ export function step(
   const turn: Turn = { options, state, facts, group, time, effects: [] };
   takeInput(turn, policy, input);
   observePaths(turn, policy);
-  state.shunsTraffic = state.isDrained || Boolean(facts.joinBar) || state.paths.givesWay;
+  state.shunsTraffic = state.isDrained || Boolean(facts.joinBlocker) || state.paths.givesWay;
   if (state.role.name !== 'starting') {
     observeQuorum(turn);
     observeLeadership(turn);
@@ -210,7 +216,7 @@ function takeInput(turn: Turn, policy: ModePolicy, input: Input): void {
       state.stepBackUntilMs = input.isTarget ? 0 : untilMs;
       if (!input.isTarget) break;
       state.targetUntilMs = untilMs;
-      forgivePaths(turn);
+      forgetPathFailures(turn);
       break;
     }
     case 'fail':

@@ -3,7 +3,7 @@ import type { ClusterState } from '../../cluster/log/cluster-state.ts';
 import type { AliveCommand } from '../../cluster/log/command.ts';
 import type { Coverage } from '../../views/coverage.ts';
 import { adviceOn, unreplicatedReasons } from '../../views/reasons.ts';
-import { countSessions, doubtsOf, type SessionFacts } from '../protection.ts';
+import { countSessions, type SessionFacts, untestedPlacesOf } from '../protection.ts';
 import { type FlowCounts, largest } from './census.ts';
 
 /** The members that could take over from this active node now. */
@@ -59,7 +59,7 @@ export class CoverageBoard {
       replicated: sumOf(groups.map((it) => it.replicated)),
       hasStandby,
       sessions: isAtRisk ? countSessions(all.map((it) => ({ ...it, isAtRisk }))) : counts,
-      untested: all.flatMap(doubtsOf),
+      untested: all.flatMap(untestedPlacesOf),
       unreplicated: Object.fromEntries(byReason),
       classes: classes.map((it) => ({ ...it, ...adviceOn(it.reason, it.example) })),
     };

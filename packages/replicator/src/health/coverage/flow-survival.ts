@@ -4,7 +4,7 @@ import type { Health, Problem } from '../../views/health.ts';
 import { adviceOn, type LossReason } from '../../views/reasons.ts';
 import { pathProblem } from '../facts/path-problem.ts';
 import { risksReplicatedFlows } from '../judge/forecast.ts';
-import { doubtsOf, protectionOf, type UntestedPlace } from '../protection.ts';
+import { protectionOf, type UntestedPlace, untestedPlacesOf } from '../protection.ts';
 import { differenceKinds } from '../registry/difference-kinds.ts';
 import { plainText } from '../report.ts';
 import type { FindingsOnPath } from './explain-answers.ts';
@@ -57,11 +57,11 @@ function lossOf(found: FoundFlow, health: Health): Loss | null {
     return lossBy(reason, flow, elsewhere);
   }
   if (reason !== null) return lossBy(reason, flow);
-  return health.replicatedFlowsSafe ? null : doubtOf(flow, health);
+  return health.replicatedFlowsSafe ? null : unprovenLossOf(flow, health);
 }
 
 function lackOfProof(found: FoundFlow): Loss | null {
-  const messages = doubtsOf(found).map(({ message }) => plainText(message));
+  const messages = untestedPlacesOf(found).map(({ message }) => plainText(message));
   if (messages.length === 0) return null;
   return lossBy('path-untested', found.flow, { message: messages.join(' ') });
 }
@@ -112,7 +112,7 @@ function standbyReason(found: FoundFlow, health: Health): LossReason | null {
 }
 
 /** A risk counts before its alarm is raised, so there may be no problem to name. */
-function doubtOf(flow: FlowView, health: Health): Loss {
+function unprovenLossOf(flow: FlowView, health: Health): Loss {
   const risks = health.problems.filter((it) => risksReplicatedFlows(it) && !it.inProgress);
   const difference = risks.find(mayStopForwarding);
   const risk = difference ?? risks[0] ?? { message: health.summary };

@@ -1,4 +1,3 @@
-import { Disputes, lastingMs } from './disputes.ts';
 import { type Compared, evidenceMs } from './findings.ts';
 import type { Layout } from './layout.ts';
 import { describeLeg, isOwnChange, isRuleLost, type LegInputs, rulesOf } from './legs.ts';
@@ -8,18 +7,19 @@ import { roundMs } from './pace.ts';
 import { isForwarded, type Pair, type Path } from './path.ts';
 import { PathSample, type PathSampleDependencies, type ScanInputs } from './path-sample.ts';
 import { leadAlike, lostLegOf, routeName, wayText } from './route-comparison.ts';
+import { lastingMs, RouteMismatches } from './route-mismatches.ts';
 import type { Takeovers } from './takeovers.ts';
 
 /** In one round. */
 const turnsMax = 64;
-const disputedMax = 16;
-/** Of the paths in turn, so many are looked up again. The others keep their results until a standby disputes them. */
+const mismatchedMax = 16;
+/** Of the paths in turn, so many are looked up again. The others keep their results until a standby reports a mismatch. */
 const lookupsMax = 16;
 const pathsMax = 1_024;
 /** The paths from before the takeover are checked for so long. */
 const inheritedMs = 60_000;
 
-export interface ActiveRoutesDependencies extends Omit<PathSampleDependencies, 'isDisputed'> {
+export interface ActiveRoutesDependencies extends Omit<PathSampleDependencies, 'isMismatched'> {
   readonly takeovers: Pick<Takeovers, 'originOf'>;
 }
 
@@ -37,8 +37,8 @@ interface Entry {
   changedAtMs: number;
   sentAtMs: number;
   /** When a standby first and last routed it differently. */
-  disputedSinceMs: number;
-  disputedAtMs: number;
+  mismatchedSinceMs: number;
+  mismatchedAtMs: number;
   /** By standby: the last measurement after which it had the route that this firewall lacks. */
   readonly betterAtMs: Map<string, number>;
 }
@@ -52,7 +52,7 @@ export class ActiveRoutes {
   readonly #sample: PathSample;
   readonly #inherited: readonly Path[];
   readonly #sinceMs: number;
-  readonly #disputes = new Disputes();
+  readonly #mismatches = new RouteMismatches();
   #entries = new Map<Path, Entry>();
   #nextId = 0;
 
@@ -68,7 +68,7 @@ export class ActiveRoutes {
     this.#sinceMs = nowMs;
     this.#sample = new PathSample({
       ...dependencies,
-      isDisputed: (path) => Number.isFinite(this.#entries.get(path)?.disputedSinceMs),
+      isMismatched: (path) => Number.isFinite(this.#entries.get(path)?.mismatchedSinceMs),
     });
   }
 
@@ -81,15 +81,15 @@ export class ActiveRoutes {
 
   /** A path that was traced after a loss cannot name the route, and would repeat one that can. */
   get findings(): Compared[] {
-    const { findings } = this.#disputes;
+    const { findings } = this.#mismatches;
     const named = findings.filter(({ network }) => network !== null);
     return named.length > 0 ? named : findings;
   }
 
   /** Whether a difference is so young that it should be measured again soon. */
-  hasNewDispute(nowMs: number): boolean {
-    const isNew = ({ disputedSinceMs }: Entry): boolean =>
-      disputedSinceMs <= nowMs && nowMs < disputedSinceMs + lastingMs.dynamic + roundMs;
+  hasNewMismatch(nowMs: number): boolean {
+    const isNew = ({ mismatchedSinceMs }: Entry): boolean =>
+      mismatchedSinceMs <= nowMs && nowMs < mismatchedSinceMs + lastingMs.dynamic + roundMs;
     return [...this.#entries.values()].some(isNew);
   }
 
@@ -98,9 +98,9 @@ export class ActiveRoutes {
     const before = this.#entries;
     if (isUrgent) this.#sample.hurry();
     this.#sample.scan(inputs, nowMs);
-    this.#disputes.expire(nowMs);
+    this.#mismatches.expire(nowMs);
     // Only the old path still knows which route is missing.
-    const lost = [...before.values()].filter(({ id }) => this.#disputes.has(id));
+    const lost = [...before.values()].filter(({ id }) => this.#mismatches.has(id));
     const paths = new Set([
       ...lost.map(({ path }) => path),
       ...this.#sample.paths,
@@ -109,27 +109,29 @@ export class ActiveRoutes {
     this.#entries = new Map();
     for (const path of [...paths].slice(0, pathsMax)) {
       const entry = before.get(path) ?? this.#newEntry(path);
-      if (nowMs - entry.disputedAtMs > 2 * roundMs)
-        entry.disputedSinceMs = Number.POSITIVE_INFINITY;
+      if (nowMs - entry.mismatchedAtMs > 2 * roundMs)
+        entry.mismatchedSinceMs = Number.POSITIVE_INFINITY;
       this.#entries.set(path, entry);
     }
   }
 
-  /** @param extent `turn` adds the paths that have waited longest to the disputed ones */
+  /** @param extent `turn` adds the paths that have waited longest to those with a mismatch */
   measure(
-    extent: 'disputed' | 'turn' | 'whole',
+    extent: 'mismatched' | 'turn' | 'whole',
     layout: Layout,
     tables: NetworkTables,
     nowMs: number,
   ): MeasuredPath[] {
     const all = [...this.#entries.values()];
-    const disputed = all.filter((it) => Number.isFinite(it.disputedSinceMs)).slice(0, disputedMax);
-    const turns = { disputed: 0, turn: turnsMax, whole: pathsMax }[extent];
+    const mismatched = all
+      .filter((it) => Number.isFinite(it.mismatchedSinceMs))
+      .slice(0, mismatchedMax);
+    const turns = { mismatched: 0, turn: turnsMax, whole: pathsMax }[extent];
     const waiting = all.sort((a, b) => a.sentAtMs - b.sentAtMs).slice(0, turns);
     const stalest = waiting.toSorted((a, b) => a.measuredAtMs - b.measuredAtMs);
     const trusted = new Set(extent === 'turn' ? stalest.slice(lookupsMax) : []);
-    return [...new Set([...disputed, ...waiting])].map((entry) => {
-      const isTrusted = trusted.has(entry) && entry.disputedAtMs < entry.measuredAtMs;
+    return [...new Set([...mismatched, ...waiting])].map((entry) => {
+      const isTrusted = trusted.has(entry) && entry.mismatchedAtMs < entry.measuredAtMs;
       entry.sentAtMs = nowMs;
       if (isTrusted && entry.measured !== null && lostLegOf(entry.measured.legs) < 0)
         return entry.measured;
@@ -146,8 +148,8 @@ export class ActiveRoutes {
     const [differing, lost] = [new Set([...worse, ...better]), new Set(better)];
     for (const entry of this.#entries.values()) {
       if (!differing.has(entry.id)) continue;
-      entry.disputedSinceMs = Math.min(entry.disputedSinceMs, nowMs);
-      entry.disputedAtMs = nowMs;
+      entry.mismatchedSinceMs = Math.min(entry.mismatchedSinceMs, nowMs);
+      entry.mismatchedAtMs = nowMs;
       if (lost.has(entry.id)) this.#noteLoss(entry, peer, nowMs);
     }
   }
@@ -185,7 +187,7 @@ export class ActiveRoutes {
     entry.measuredAtMs = nowMs;
     if (lostLegOf(legs) < 0) {
       entry.workedAtMs = nowMs;
-      this.#disputes.settle(id);
+      this.#mismatches.settle(id);
     }
     return entry.measured;
   }
@@ -213,7 +215,7 @@ export class ActiveRoutes {
       worksOn: betterAtMs,
     };
     const waitMs = route?.origin === 'dynamic' ? lastingMs.dynamic : lastingMs.static;
-    this.#disputes.note(id, finding, waitMs, nowMs);
+    this.#mismatches.note(id, finding, waitMs, nowMs);
   }
 
   #newEntry(path: Path): Entry {
@@ -228,8 +230,8 @@ export class ActiveRoutes {
       rules: [[], []],
       changedAtMs: 0,
       sentAtMs: 0,
-      disputedSinceMs: Number.POSITIVE_INFINITY,
-      disputedAtMs: Number.NEGATIVE_INFINITY,
+      mismatchedSinceMs: Number.POSITIVE_INFINITY,
+      mismatchedAtMs: Number.NEGATIVE_INFINITY,
       betterAtMs: new Map(),
     };
   }

@@ -10,7 +10,7 @@ import { isRoute, type Path } from './path.ts';
 
 /** The kernel's tables are read again after this time. Large ones wait longer, so that the cost stays the same. */
 const tablesMs = { searching: roundMs, usual: 10_000, atRest: 60_000, perEntry: 25 } as const;
-const disputeMs = 500;
+const mismatchMs = 500;
 const marksMax = 4;
 
 export interface ActiveSideDependencies extends ActiveRoutesDependencies {
@@ -60,8 +60,8 @@ export class ActiveSide {
 
   dueAtMs(nowMs: number): number {
     if (this.#tables === null) return Number.POSITIVE_INFINITY;
-    if (!this.routes.hasNewDispute(nowMs)) return this.#roundAtMs;
-    return Math.min(this.#roundAtMs, this.#measuredAtMs + disputeMs);
+    if (!this.routes.hasNewMismatch(nowMs)) return this.#roundAtMs;
+    return Math.min(this.#roundAtMs, this.#measuredAtMs + mismatchMs);
   }
 
   /**
@@ -86,7 +86,7 @@ export class ActiveSide {
     let paths: MeasuredPath[] | null = null;
     if (isRound || nowMs >= this.dueAtMs(nowMs)) {
       const turn = isWhole ? 'whole' : 'turn';
-      paths = this.routes.measure(isRound ? turn : 'disputed', layout, tables, nowMs);
+      paths = this.routes.measure(isRound ? turn : 'mismatched', layout, tables, nowMs);
       this.#measuredAtMs = nowMs;
     }
     this.#updatePlan(layout, tables, paths ?? []);

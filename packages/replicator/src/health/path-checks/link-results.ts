@@ -1,4 +1,4 @@
-import type { ReachFacts } from '../../cluster/role/state.ts';
+import type { PathFacts } from '../../cluster/role/state.ts';
 import type { Compared } from './findings.ts';
 import type { Layout } from './layout.ts';
 import type { LinkWatch } from './link-watch.ts';
@@ -57,7 +57,7 @@ export function hearingAsActive(watch: LinkWatch | undefined): number {
 export function versusActive(
   links: readonly (readonly [LinkWatch, number])[],
   sinceMs: number,
-): ReachFacts['versusActive'] {
+): PathFacts['versusActive'] {
   let [lead, isAwaited] = [0, false];
   for (const [link, theirs] of links) {
     const watches = [...link.watches.values()].filter((it) => link.isWanted(it));

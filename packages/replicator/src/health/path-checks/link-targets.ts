@@ -1,7 +1,7 @@
 import type { Compared } from './findings.ts';
 import type { Layout } from './layout.ts';
 import type { LinkNeighbors } from './link-watch.ts';
-import type { Doubt, PlannedLink } from './messages.ts';
+import type { PlannedLink, ProbeRequest } from './messages.ts';
 import type { Counterpart, OwnGateway } from './route-comparison.ts';
 
 /** The active node's plan, in terms of this firewall's interfaces. */
@@ -65,14 +65,14 @@ export function targetsOf({ node, layout, plan, peers, ownGateways }: TargetInpu
   return { counterparts, neighbors, untested };
 }
 
-/** Where this firewall has another gateway than the one in doubt, it answers for its own. */
+/** Where this firewall has another gateway than the suspect one, it answers for its own. */
 export function withOwnGateways(
-  doubts: readonly Doubt[],
+  requests: readonly ProbeRequest[],
   gateways: readonly OwnGateway[],
-): Doubt[] {
+): ProbeRequest[] {
   const own = new Map(gateways.map(({ reference, address }) => [reference, address]));
-  return doubts.map((doubt) => ({
-    ...doubt,
-    neighbors: doubt.neighbors.map((it) => own.get(it) ?? it),
+  return requests.map((request) => ({
+    ...request,
+    neighbors: request.neighbors.map((it) => own.get(it) ?? it),
   }));
 }

@@ -41,8 +41,8 @@ export interface Summary {
   readonly macs?: readonly (readonly [address: string, mac: string])[];
 }
 
-/** Neighbors that do not reply to the sender. */
-export interface Doubt {
+/** Asks the other firewalls to probe neighbors that do not reply to the sender. */
+export interface ProbeRequest {
   readonly id: string;
   /** Of the sender's probes. */
   readonly round: number;
@@ -50,7 +50,7 @@ export interface Doubt {
   readonly neighbors: readonly string[];
 }
 
-export interface Evidence extends Pick<Doubt, 'id' | 'round'> {
+export interface Evidence extends Pick<ProbeRequest, 'id' | 'round'> {
   /** Whether one of them has replied since the last answer. */
   readonly hasReply: boolean;
   readonly noise?: Noise;
@@ -58,7 +58,7 @@ export interface Evidence extends Pick<Doubt, 'id' | 'round'> {
   readonly overheardAgoMs?: number;
 }
 
-export type ReachMessage =
+export type PathMessage =
   | {
       readonly kind: 'state';
       readonly version: string;
@@ -70,7 +70,8 @@ export type ReachMessage =
       /** Its checks have no failure and no open question, and its keepalived runs. */
       readonly isSound: boolean;
     }
-  | { readonly kind: 'doubts'; readonly doubts: readonly Doubt[] }
+  // These are the names that release 0.6.0 reads.
+  | { readonly kind: 'doubts'; readonly doubts: readonly ProbeRequest[] }
   | { readonly kind: 'evidence'; readonly evidence: readonly Evidence[] }
   | { readonly kind: 'paths'; readonly paths: readonly MeasuredPath[]; readonly isWhole: boolean }
   | {
@@ -162,7 +163,7 @@ const summary = fields({
   hearing: list(count),
   macs: optional(list(list(text, 2, 2))),
 });
-const doubt = fields({
+const request = fields({
   id: text,
   round: count,
   link: fields(identity),
@@ -175,7 +176,7 @@ const evidence = fields({
   noise: optional(fields({ rounds: count, ms: count })),
   overheardAgoMs: optional(count),
 });
-const shapes = new Map<ReachMessage['kind'], Check>([
+const shapes = new Map<PathMessage['kind'], Check>([
   [
     'state',
     fields({
@@ -186,18 +187,18 @@ const shapes = new Map<ReachMessage['kind'], Check>([
       isSound: flag,
     }),
   ],
-  ['doubts', fields({ doubts: list(doubt) })],
+  ['doubts', fields({ doubts: list(request) })],
   ['evidence', fields({ evidence: list(evidence) })],
   ['paths', fields({ paths: list(fields({ id: count, legs: list(leg, 2, 2) })), isWhole: flag })],
   ['routes', fields({ worse: list(count), better: list(count) })],
 ]);
 
-export function encodeReachMessage(message: ReachMessage): Uint8Array {
+export function encodePathMessage(message: PathMessage): Uint8Array {
   return Buffer.from(JSON.stringify(message));
 }
 
 /** null if it is malformed, or of a kind that only a newer release has. */
-export function decodeReachMessage(bytes: Uint8Array): ReachMessage | null {
+export function decodePathMessage(bytes: Uint8Array): PathMessage | null {
   try {
     const message = JSON.parse(Buffer.from(bytes).toString());
     return shapes.get(message.kind)?.(message) ? message : null;

@@ -1,11 +1,11 @@
-import { Errands } from './errands.ts';
 import type { Layout } from './layout.ts';
 import { type LinkNeighbors, LinkWatch } from './link-watch.ts';
-import type { Doubt, Evidence } from './messages.ts';
+import type { Evidence, ProbeRequest } from './messages.ts';
 import type { NeighborWatch } from './neighbor-watch.ts';
 import type { Neighbor, Network, Probe, Reply } from './network.ts';
 import { beatMs, missMs, roundMs } from './pace.ts';
 import { ProbeBudget, probesPerSecond } from './probe-budget.ts';
+import { RequestedProbes } from './requested-probes.ts';
 
 /** With more interfaces than these, those without a gateway are probed only in every second or third round. */
 const linksPerRound = 64;
@@ -29,9 +29,9 @@ export interface NeighborChecksDependencies {
   readonly isMoveExpected: () => boolean;
 }
 
-/** The messages to send: this firewall's unanswered probes (doubts), and its results for those of the others (evidence). */
+/** The messages to send: requests for the neighbors that do not reply here, and this firewall's results for the requests of the others. */
 export interface ProbeNews {
-  readonly doubts: readonly Doubt[];
+  readonly requests: readonly ProbeRequest[];
   /** By firewall. */
   readonly evidence: ReadonlyMap<string, readonly Evidence[]>;
 }
@@ -42,7 +42,7 @@ export class NeighborChecks {
   /** When a round last began. */
   probedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #dependencies: NeighborChecksDependencies;
-  readonly #errands = new Errands();
+  readonly #requested = new RequestedProbes();
   /** This budget spreads the routine probes over time, and gives each traffic group its share. */
   readonly #routine: ProbeBudget;
   #layout: Layout | null = null;
@@ -56,15 +56,15 @@ export class NeighborChecks {
   }
 
   /** The interfaces with an unusually long silence, on which answered traffic would show that they work. */
-  get doubtedLinks(): string[] {
-    const isDoubted = (it: NeighborWatch): boolean =>
+  get suspectLinks(): string[] {
+    const isOpenSuspect = (it: NeighborWatch): boolean =>
       it.hasEverReplied && !it.isSpare && it.silence.isUnusual;
-    return this.#watches.filter(isDoubted).map((it) => it.link);
+    return this.#watches.filter(isOpenSuspect).map((it) => it.link);
   }
 
   /** When `advance` has work. */
   dueAtMs(nowMs: number): number {
-    let dueAtMs = this.#errands.dueAtMs;
+    let dueAtMs = this.#requested.dueAtMs;
     for (const watch of this.#watches) {
       const atMs = watch.isAwaited ? watch.probedAtMs + missMs : this.#probeAtMs(watch, nowMs);
       dueAtMs = Math.min(dueAtMs, atMs);
@@ -127,28 +127,28 @@ export class NeighborChecks {
       !it.isAwaited && nowMs >= this.#probeAtMs(it, nowMs);
     const due = this.#watches.filter(isDue);
     due.sort((a, b) => urgencyOf(b, nowMs) - urgencyOf(a, nowMs));
-    const doubts: Doubt[] = [];
+    const requests: ProbeRequest[] = [];
     for (const watch of due) {
       if (!isDue(watch)) continue;
       const { port, name, networks, vips } = this.links.get(watch.link)!.link;
-      if (!watch.isInDoubt(nowMs)) this.#routine.spend(port, nowMs);
+      if (!watch.isSuspect(nowMs)) this.#routine.spend(port, nowMs);
       this.#send(watch.beginRound(nowMs), nowMs);
       this.probedAtMs = nowMs;
       if (watch.silence.misses === 0 || watch.isSpare) continue;
       const { address, reference } = watch.target;
       const id = `${name} ${watch.kind === 'gateway' ? address : watch.kind}`;
       const link = { name, networks, vips };
-      doubts.push({ id, round: watch.round, link, neighbors: [reference] });
+      requests.push({ id, round: watch.round, link, neighbors: [reference] });
     }
-    return { doubts, evidence: this.#errands.advance(this.links, nowMs) };
+    return { requests, evidence: this.#requested.advance(this.links, nowMs) };
   }
 
-  onDoubts(peer: string, doubts: readonly Doubt[], layout: Layout, nowMs: number): void {
+  onRequests(peer: string, requests: readonly ProbeRequest[], layout: Layout, nowMs: number): void {
     const { budget, isMoveExpected } = this.#dependencies;
     const send = (probe: Probe): boolean => {
       const link = layout.links.get(probe.link)!;
-      const isBarred = layout.sourceFor(link, probe.address)!.isMasters && isMoveExpected();
-      if (isBarred || nowMs < budget.freeAtMs(link.port, probesPerSecond)) return false;
+      const mustNotProbe = layout.sourceFor(link, probe.address)!.isMasters && isMoveExpected();
+      if (mustNotProbe || nowMs < budget.freeAtMs(link.port, probesPerSecond)) return false;
       const watches = [...(this.links.get(probe.link)?.watches.values() ?? [])];
       const mac = watches.find((it) => it.has(probe.address))?.macOf(probe.address) ?? null;
       this.#dependencies.network.probe({ ...probe, mac });
@@ -156,7 +156,8 @@ export class NeighborChecks {
       return true;
     };
     this.#readReplies(nowMs);
-    for (const doubt of doubts) this.#errands.onDoubt(peer, doubt, { layout, send }, nowMs);
+    for (const request of requests)
+      this.#requested.onRequest(peer, request, { layout, send }, nowMs);
   }
 
   onEvidence(peer: string, evidence: readonly Evidence[], nowMs: number): void {
@@ -187,12 +188,12 @@ export class NeighborChecks {
   #probeAtMs(watch: NeighborWatch, nowMs: number): number {
     const { budget, isMoveExpected } = this.#dependencies;
     const link = this.links.get(watch.link)!;
-    const isBarred = watch.target.source.isMasters && isMoveExpected();
-    if (isBarred || !link.isWanted(watch)) return Number.POSITIVE_INFINITY;
+    const mustNotProbe = watch.target.source.isMasters && isMoveExpected();
+    if (mustNotProbe || !link.isWanted(watch)) return Number.POSITIVE_INFINITY;
     const { port } = link.link;
-    const isInDoubt = watch.isInDoubt(nowMs);
-    const limit = isInDoubt && watch.silence.isConfirmed ? probesPerSecond : unconfirmedLimit;
-    const routineAtMs = isInDoubt ? 0 : this.#routine.freeAtMs(port, routineLimit);
+    const isSuspect = watch.isSuspect(nowMs);
+    const limit = isSuspect && watch.silence.isConfirmed ? probesPerSecond : unconfirmedLimit;
+    const routineAtMs = isSuspect ? 0 : this.#routine.freeAtMs(port, routineLimit);
     return Math.max(watch.dueAtMs(nowMs), budget.freeAtMs(port, limit), routineAtMs);
   }
 
@@ -218,11 +219,11 @@ export class NeighborChecks {
   ): void {
     const owner = this.#layout?.firewallWith(address);
     if (owner === undefined || owner.macs.get(address) === mac) {
-      this.#errands.onReply(name, address);
+      this.#requested.onReply(name, address);
       for (const watch of link?.watches.values() ?? [])
         if (watch.has(address)) watch.onReply(address, mac, nowMs);
     } else if ([...owner.macs.values()].includes(mac)) {
-      link?.watches.get('firewalls')?.onStrayReply(owner.id);
+      link?.watches.get('firewalls')?.onWrongInterfaceReply(owner.id);
     }
   }
 }
@@ -230,7 +231,7 @@ export class NeighborChecks {
 /** A silence that another firewall has confirmed is probed first, so that one is decided before the next. */
 function urgencyOf(watch: NeighborWatch, nowMs: number): number {
   const { misses, isConfirmed, isFailed } = watch.silence;
-  if (watch.isInDoubt(nowMs)) return 1e12 * (isConfirmed && !isFailed ? 1 + misses : 1);
+  if (watch.isSuspect(nowMs)) return 1e12 * (isConfirmed && !isFailed ? 1 + misses : 1);
   const waitedMs = Math.min(nowMs - watch.probedAtMs, 1e9);
   return waitedMs * (watch.kind === 'gateway' ? gatewayWeight : 1);
 }

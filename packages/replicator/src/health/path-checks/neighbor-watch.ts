@@ -90,14 +90,14 @@ export class NeighborWatch {
   }
 
   /** Whether an unexplained silence calls for probes in quick succession. */
-  isInDoubt(nowMs: number): boolean {
+  isSuspect(nowMs: number): boolean {
     return !this.isSpare && this.silence.isOpen(nowMs);
   }
 
   /** When its next round may begin. */
   dueAtMs(nowMs: number): number {
     if (this.isHurried) return 0;
-    if (!this.isInDoubt(nowMs)) return nextBeatMs(this.probedAtMs, this.periodMs);
+    if (!this.isSuspect(nowMs)) return nextBeatMs(this.probedAtMs, this.periodMs);
     // Other firewalls are probed more slowly, because their replies count against the ARP rate limit of their own switch ports.
     return this.probedAtMs + (this.kind === 'firewalls' ? retryMs : missMs);
   }
@@ -138,8 +138,8 @@ export class NeighborWatch {
   }
 
   /** That firewall has replied from another of its interfaces, so this port leads to the wrong network. */
-  onStrayReply(peer: string): void {
-    if (this.silence.misses > 0) this.silence.onTestimony({ peer, confirms: true });
+  onWrongInterfaceReply(peer: string): void {
+    if (this.silence.misses > 0) this.silence.onPeerResult({ peer, confirms: true });
   }
 
   onEvidence(peer: string, evidence: Evidence, nowMs: number): void {
@@ -147,13 +147,13 @@ export class NeighborWatch {
     const isOfThisSilence = round > this.round - this.silence.misses;
     if (!isOfThisSilence || this.silence.misses === 0) return;
     if (overheardAgoMs === undefined) {
-      this.silence.onTestimony({ peer, confirms: hasReply, noise });
+      this.silence.onPeerResult({ peer, confirms: hasReply, noise });
       return;
     }
     // That standby only listens to this firewall's probes. Its report counts less, because an outage of the whole network looks the same.
     if (overheardAgoMs === 0) this.silence.onOverheard();
     const isTogether = Math.abs(nowMs - overheardAgoMs - this.repliedAtMs) < togetherMs;
     const confirms = overheardAgoMs > 0 && isTogether;
-    this.silence.onTestimony({ peer, confirms, noise: { rounds: 1, ms: 0 } });
+    this.silence.onPeerResult({ peer, confirms, noise: { rounds: 1, ms: 0 } });
   }
 }

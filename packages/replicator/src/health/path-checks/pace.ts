@@ -1,4 +1,4 @@
-/** The period of the checks while nothing is in doubt. */
+/** The period of the checks while no neighbor or route is suspect. */
 export const roundMs = 2_000;
 /** The period of the MASTER's probes while it forwards packets. */
 export const beatMs = 500;

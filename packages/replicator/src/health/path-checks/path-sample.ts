@@ -25,7 +25,7 @@ export interface PathSampleDependencies {
   /** Whether this firewall forwards the flow for this traffic group. */
   readonly carries: (flow: FlowFields) => boolean;
   /** Whether the firewalls route it differently. It is not replaced then. */
-  readonly isDisputed: (path: Path) => boolean;
+  readonly isMismatched: (path: Path) => boolean;
 }
 
 export interface ScanInputs {
@@ -145,7 +145,7 @@ export class PathSample {
     if (known === undefined) return this.#classes.size < classesMax;
     known.seenAtMs = nowMs;
     return (
-      nowMs - known.tracedAtMs >= renewalMs && !known.paths.some(this.#dependencies.isDisputed)
+      nowMs - known.tracedAtMs >= renewalMs && !known.paths.some(this.#dependencies.isMismatched)
     );
   }
 

@@ -111,7 +111,7 @@ interface Direction extends Leg {
 interface JudgedDirection extends Direction {
   readonly state: PathFinding['state'] | 'works';
   /** Why it is untested. */
-  readonly doubt: string;
+  readonly untestedCause: string;
   /** What the standby lacks. Null if keepalived.conf declares the route, so that it comes with a takeover. */
   readonly gap: Gap | null;
 }
@@ -175,7 +175,8 @@ function isVirtual(
 function judge(direction: Direction, inputs: ComparisonInputs): JudgedDirection {
   const { active, counterparts, layout, takeovers } = inputs;
   const { route, own, linkOrigin = 'unseen' } = direction;
-  if (isVirtual(direction, inputs)) return { ...direction, state: 'works', doubt: '', gap: null };
+  if (isVirtual(direction, inputs))
+    return { ...direction, state: 'works', untestedCause: '', gap: null };
   const { planned, link } = counterparts.get(route.hops[0]!.link)!;
   const { name } = link ?? planned;
   const unseen: Part = { name: partName.route(route), origin: 'unseen' };
@@ -186,17 +187,17 @@ function judge(direction: Direction, inputs: ComparisonInputs): JudgedDirection 
   const states = parts.map((it) =>
     stateOfGap(takeovers.ownOrigin(it.name), it.origin, layout.additions.isWhole),
   );
-  const unproven = (doubt: string): JudgedDirection => ({
+  const unproven = (untestedCause: string): JudgedDirection => ({
     ...direction,
     state: states.includes('works') ? 'works' : 'untested',
-    doubt,
+    untestedCause,
     gap,
   });
   if (own === 'unknown') return unproven('the kernel names no next hop');
   if (isRoute(own) && own.origin === 'dynamic')
     return unproven('its routing daemon has chosen another way');
   const part = parts[states.findIndex((it) => it !== 'fails')];
-  if (part === undefined) return { ...direction, state: 'fails', doubt: '', gap };
+  if (part === undefined) return { ...direction, state: 'fails', untestedCause: '', gap };
   const lack = link?.isUp ? 'it is missing' : `only ${active} has ${planned.name} set up`;
   return unproven(`${lack}, and ${originText(part, active)}`);
 }
@@ -209,11 +210,11 @@ function originText({ origin }: Part, active: string): string {
 }
 
 function routeFinding(direction: JudgedDirection, inputs: ComparisonInputs): PathFinding[] {
-  const { state, doubt, gap, route, own } = direction;
+  const { state, untestedCause, gap, route, own } = direction;
   const place = { subject: 'route', interface: gap!.link, network: route.network } as const;
   if (state === 'works') return [];
   if (state === 'untested') {
-    const message = `${inputs.node} has an untested ${routeName(route.network)} on ${gap!.link}: ${doubt}`;
+    const message = `${inputs.node} has an untested ${routeName(route.network)} on ${gap!.link}: ${untestedCause}`;
     return [{ ...place, state, message }];
   }
   const message = differenceText(direction, inputs);

@@ -23,7 +23,7 @@ const noisePeriodMs = 1_800_000;
 const unansweredMax = 12;
 
 /** Another firewall's result of probing the same neighbor in one round. */
-export interface Testimony {
+export interface PeerResult {
   readonly peer: string;
   /** The other firewall got a reply, which shows that the fault is on this firewall. */
   readonly confirms: boolean;
@@ -47,13 +47,13 @@ export class Silence {
   /** The rounds since the last confirmation, and how many of them another firewall has missed too. */
   #unconfirmed = { rounds: 0, denials: 0 };
   /** The firewalls that have confirmed the fault since the last round ended. */
-  readonly #witnesses = new Set<string>();
+  readonly #confirmedBy = new Set<string>();
   /** The worst noise that the other firewalls have reported during this silence. */
   #theirNoise = clean;
   #noise = { period: 0, current: clean, previous: clean };
 
   get isConfirmed(): boolean {
-    return this.#confirmations > 0 || this.#witnesses.size > 0;
+    return this.#confirmations > 0 || this.#confirmedBy.size > 0;
   }
 
   /** Whether the last round has shown a difference between the firewalls. */
@@ -86,14 +86,14 @@ export class Silence {
   /** Whether quick rounds can still change the result. A failure may yet turn out to be noise. */
   isOpen(nowMs: number): boolean {
     if (this.misses === 0) return false;
-    if (this.#witnesses.size > 0 && !this.isFailed) return true;
+    if (this.#confirmedBy.size > 0 && !this.isFailed) return true;
     const isSettled = this.isFailed && this.isFresh && nowMs - this.sinceMs >= noiseMsMax.failed;
     return !this.isForAll && !isSettled;
   }
 
-  onTestimony({ peer, confirms, noise = clean }: Testimony): void {
+  onPeerResult({ peer, confirms, noise = clean }: PeerResult): void {
     this.#theirNoise = worse(this.#theirNoise, noise);
-    if (confirms) this.#witnesses.add(peer);
+    if (confirms) this.#confirmedBy.add(peer);
     else {
       this.#unconfirmed.denials += 1;
       this.#theirNoise = worse(this.#theirNoise, { rounds: 1, ms: 0 });
@@ -119,7 +119,7 @@ export class Silence {
     }
     this.misses += 1;
     const noise = worse(this.noiseAt(nowMs), this.#theirNoise);
-    if (this.#witnesses.size > 0) this.#confirm(probedAtMs, noise, nowMs);
+    if (this.#confirmedBy.size > 0) this.#confirm(probedAtMs, noise, nowMs);
     else this.#unconfirmed.rounds += 1;
     const { rounds, denials } = this.#unconfirmed;
     const patienceMs = this.isFailed ? evidenceMs : 2 * noise.ms;
@@ -140,13 +140,13 @@ export class Silence {
     this.#confirmations = 0;
     this.#unconfirmed = { rounds: 0, denials: 0 };
     this.#theirNoise = clean;
-    if (this.#witnesses.size > 0) this.#witnesses.clear();
+    if (this.#confirmedBy.size > 0) this.#confirmedBy.clear();
     if (this.worksOn.size > 0) this.worksOn.clear();
   }
 
   #confirm(probedAtMs: number, noise: Noise, nowMs: number): void {
-    for (const peer of this.#witnesses) this.worksOn.set(peer, probedAtMs);
-    this.#witnesses.clear();
+    for (const peer of this.#confirmedBy) this.worksOn.set(peer, probedAtMs);
+    this.#confirmedBy.clear();
     this.#unconfirmed = { rounds: 0, denials: 0 };
     this.#confirmedAtMs = nowMs;
     this.isForAll = false;

@@ -1,4 +1,3 @@
-import { Disputes, lastingMs } from './disputes.ts';
 import type { Compared } from './findings.ts';
 import type { Leg, MeasuredPath } from './messages.ts';
 import type { Network, RouteQuery } from './network.ts';
@@ -9,6 +8,7 @@ import {
   type OwnGateway,
   type RouteComparison,
 } from './route-comparison.ts';
+import { lastingMs, RouteMismatches } from './route-mismatches.ts';
 import { type Gap, partName } from './takeovers.ts';
 
 /** The active node sends each of its paths more often than this. */
@@ -27,14 +27,14 @@ interface KnownPath {
 export class StandbyRoutes {
   readonly #network: Network;
   readonly #known = new Map<number, KnownPath>();
-  readonly #disputes = new Disputes();
+  readonly #mismatches = new RouteMismatches();
 
   constructor(network: Network) {
     this.#network = network;
   }
 
   get isPending(): boolean {
-    return this.#disputes.isPending;
+    return this.#mismatches.isPending;
   }
 
   get findings(): Compared[] {
@@ -43,7 +43,7 @@ export class StandbyRoutes {
         ? { ...it.finding, worksOn: new Map() }
         : [],
     );
-    return [...this.#disputes.findings, ...untested];
+    return [...this.#mismatches.findings, ...untested];
   }
 
   get gaps(): Gap[] {
@@ -103,19 +103,19 @@ export class StandbyRoutes {
       if (comparison.kind === 'equal') found.present.push(...comparison.present);
       if (comparison.kind === 'worse' && comparison.finding?.state === 'fails') {
         found.worse.push(id);
-        this.#disputes.note(
+        this.#mismatches.note(
           id,
           { ...comparison.finding, worksOn: new Map([[inputs.active, nowMs]]) },
           waitMsOf(legs),
           nowMs,
         );
-      } else this.#disputes.settle(id);
+      } else this.#mismatches.settle(id);
     }
     return found;
   }
 
   expire(nowMs: number): void {
-    this.#disputes.expire(nowMs);
+    this.#mismatches.expire(nowMs);
     for (const [id, it] of this.#known) if (nowMs - it.atMs >= forgetMs) this.#known.delete(id);
   }
 }

@@ -56,7 +56,7 @@ export class TrafficEvidence {
 
   followTraffic(layout: Layout, nowMs: number): void {
     const { network, neighbors, takeovers, forwardedPackets } = this.#dependencies;
-    const links = [...neighbors.doubtedLinks, ...takeovers.unprovenLinks(nowMs)];
+    const links = [...neighbors.suspectLinks, ...takeovers.unprovenLinks(nowMs)];
     const answers = network.answers([...links, ...this.#silentLinks]);
     for (const { link, address } of answers)
       if (!layout.isOfCluster(address)) this.#answered?.add(link);

@@ -1,5 +1,5 @@
 import type { Clock, KernelView } from '../../base/ports.ts';
-import { strayMs } from '../../replication/relay/forwarding.ts';
+import { latePacketsMs } from '../../replication/relay/forwarding.ts';
 
 export interface PacketMeterDependencies {
   readonly kernel: KernelView;
@@ -20,7 +20,7 @@ export class PacketMeter {
   #packets: number | undefined;
   #countedAtMs = Number.NEGATIVE_INFINITY;
   #packetAtMs = Number.NEGATIVE_INFINITY;
-  #strayUntilMs = Number.NEGATIVE_INFINITY;
+  #latePacketsUntilMs = Number.NEGATIVE_INFINITY;
   #hadVips = false;
   #rate = 0;
   /** The last count has ended a whole interval. */
@@ -62,12 +62,12 @@ export class PacketMeter {
     if (this.#hasLostVips || awaitsMaster()) {
       this.#packets = undefined;
       this.#packetAtMs = Number.NEGATIVE_INFINITY;
-      this.#strayUntilMs = nowMs + strayMs;
+      this.#latePacketsUntilMs = nowMs + latePacketsMs;
       this.#rate = 0;
     }
     this.#hadVips = hasVips();
     const elapsedMs = nowMs - this.#countedAtMs;
-    if (elapsedMs < intervalMs || nowMs < this.#strayUntilMs) return;
+    if (elapsedMs < intervalMs || nowMs < this.#latePacketsUntilMs) return;
     const packets = kernel.forwardedPackets();
     const added = Math.max(0, packets - (this.#packets ?? packets));
     this.#hasRate = this.#packets !== undefined;

@@ -4,9 +4,9 @@ import { throughLog } from '../../cluster/calls/quorum.ts';
 import { activeOf } from '../../cluster/role/state.ts';
 import type { DrillMove, DrillReport, DrillRequest } from '../../views/admin-port.ts';
 import type { NodeStatus } from '../../views/status.ts';
-import type { MoveGuard } from '../guard/move-guard.ts';
-import type { PlannedMoves } from '../guard/planned-moves.ts';
 import type { MovingNode } from '../moving-node.ts';
+import type { MoveSupervisor } from '../supervisor/move-supervisor.ts';
+import type { PlannedMoves } from '../supervisor/planned-moves.ts';
 import { type Switchover, unknownGroup } from '../switchover.ts';
 import { MoveWatch } from './move-watch.ts';
 
@@ -26,8 +26,8 @@ export interface DrillDependencies {
   readonly probe: FlowProbe;
   readonly status: () => NodeStatus;
   readonly switchover: Switchover;
-  readonly guard: MoveGuard;
-  readonly moves: Pick<PlannedMoves, 'requireNoWorse' | 'forgive'>;
+  readonly supervisor: MoveSupervisor;
+  readonly moves: Pick<PlannedMoves, 'requireNoWorse' | 'clearFailure'>;
 }
 
 interface Plan {
@@ -78,7 +78,7 @@ export class Drill {
     this.#isRunning = true;
     try {
       if (!isForced) await moves.requireNoWorse(target, [group]);
-      await moves.forgive(target);
+      await moves.clearFailure(target);
       await switchover.requireTarget(target);
       const address = addresses[0] ?? null;
       return await this.#perform({ group, address, target, returns, mustReturn: false });
@@ -89,11 +89,11 @@ export class Drill {
 
   async #perform(plan: Plan): Promise<DrillReport> {
     const { group, target } = plan;
-    const { guard, switchover } = this.#dependencies;
+    const { supervisor, switchover } = this.#dependencies;
     const { node } = this.#node.options;
     let visit: Promise<Visit> | undefined;
     let back: DrillMove | undefined;
-    const guarded = await guard.begin(
+    const guarded = await supervisor.begin(
       { id: this.#node.newId(), kind: 'drill', groups: [group], targets: [target] },
       {
         isAlways: plan.returns,

@@ -69,7 +69,7 @@ export interface AdministeredNode extends TableNode, Omit<MovingNode, 'options' 
   /** Up to which the kernel has the log in every traffic group; on a witness, the table. */
   readonly kernelIndex: number;
   /** It is drained, its storage has failed, or its kernel cannot take the flows: a quorum would not make it ready. */
-  readonly isBarred: boolean;
+  readonly isDisqualified: boolean;
   readonly parts: Omit<MovingNode['parts'], 'firewall'> & {
     readonly departure: { readonly isDrained: boolean };
     readonly firewall?:
@@ -91,7 +91,7 @@ export interface AdministeredNode extends TableNode, Omit<MovingNode, 'options' 
   kernelSide(mode: VrrpMode | null): KernelSide;
   /** Commits the newest flows of this kernel, so that a reader finds them in the table. */
   settle(): Promise<void>;
-  reconcileNow(reason: string): Promise<void>;
+  resyncNow(reason: string): Promise<void>;
 }
 
 /** Whether this firewall forwards without a quorum. Only its kernel then shows which connections are open. */

@@ -23,7 +23,7 @@ import { emptyMemory, healthOf, judge } from '../../health/judge/judge.ts';
 import { mergedStatus, type PathStatus } from '../../health/path-checks/findings.ts';
 import { problem } from '../../health/registry/problems.ts';
 import { decodeReport, encodeReport, lossyModesOf, type Report } from '../../health/report.ts';
-import type { MoveBars } from '../../moves/move-bars.ts';
+import type { MoveBlockers } from '../../moves/move-blockers.ts';
 import type { Health, Problem } from '../../views/health.ts';
 import type { BareStatus, GroupStatus, MemberStatus, NodeStatus } from '../../views/status.ts';
 import type { AdministeredNode, KernelSide } from '../member/administered-node.ts';
@@ -31,7 +31,7 @@ import type { AdministeredNode, KernelSide } from '../member/administered-node.t
 /** What the health depends on outside the replicator. */
 export interface HealthSources {
   readonly comparison?: Comparison;
-  readonly moveBars?: Pick<MoveBars, 'isFailingBack'>;
+  readonly moveBlockers?: Pick<MoveBlockers, 'isFailingBack'>;
   /** The previous run of the daemon was killed or has failed, so this start is not planned. */
   readonly followsCrash?: boolean;
   sharedState?(): Pick<NodeStatus, 'settings' | 'sets' | 'unconfirmedRules' | 'joinFailure'>;
@@ -257,7 +257,7 @@ export class StatusBoard {
     const lacksStandby =
       coverage &&
       (health.standbys.length === 0 || health.problems.some(({ code }) => code === 'no-standby'));
-    const waitsForQuorum = !quorum && !ready && !witness && !this.#node.isBarred;
+    const waitsForQuorum = !quorum && !ready && !witness && !this.#node.isDisqualified;
     return {
       ...status,
       health,
@@ -289,7 +289,7 @@ export class StatusBoard {
       problems.push(problem('tables-differ', node, text));
     }
     const isMember = members.some(({ id }) => id === node);
-    const isFailingBack = this.#sources.moveBars?.isFailingBack;
+    const isFailingBack = this.#sources.moveBlockers?.isFailingBack;
     const maintenanceSeconds = Math.ceil(this.maintenance.remainingMs(node, nowMs) / 1_000);
     return {
       version,
@@ -331,7 +331,7 @@ export class StatusBoard {
   #pathFault(): Report['pathFault'] {
     const nowMs = this.#node.dependencies.clock.nowMs();
     const groups = this.#node.parts.firewall?.groups ?? [];
-    const faults = groups.map(({ reach }) => reach?.masterFault.current(nowMs));
+    const faults = groups.map(({ pathChecks }) => pathChecks?.masterFault.current(nowMs));
     const fault = faults.find(Boolean);
     if (!fault) return undefined;
     const affected = groups.filter((_, at) => faults[at]?.message === fault.message);
@@ -358,7 +358,7 @@ export class StatusBoard {
 
   #pathsOf(member: string): PathStatus | undefined {
     const groups = this.#node.parts.firewall?.groups ?? [];
-    return mergedStatus(groups.flatMap(({ reach }) => reach?.statusOf(member) ?? []));
+    return mergedStatus(groups.flatMap(({ pathChecks }) => pathChecks?.statusOf(member) ?? []));
   }
 
   #memberStatus(

@@ -99,7 +99,7 @@ export class Destroys {
   #defer(probe: FlowKeyProbe, flow: FlowFields): void {
     const { window, onUnnotedLoss } = this.#context;
     // A pending operation may replace the row, and its flags with it.
-    if (!this.#mark(probe, SlotFlag.cutShort) || window.pendingKind(probe)) onUnnotedLoss();
+    if (!this.#mark(probe, SlotFlag.needsRestore) || window.pendingKind(probe)) onUnnotedLoss();
     if (!this.lostAddresses.areUsedBy(flow)) this.#deferred.add(probe.text(), copyOfFlow(flow));
   }
 

@@ -51,7 +51,7 @@ export class Commits {
   }
 
   /** Whether the log is known to have had this connection, or a later one of its key. */
-  hasPassed(key: FlowKeyProbe, generation: number): boolean {
+  hasLogged(key: FlowKeyProbe, generation: number): boolean {
     const at = this.#bucketOf(key);
     return (
       this.#buckets[at + createdHash] === key.hash && generation <= this.#buckets[at + created]!
@@ -109,7 +109,7 @@ export class Commits {
       const known = records.find(key);
       this.#buckets[this.#bucketOf(key) + changedAt] = index;
       // The batch may have created the tuple's next connection: with a later generation, or from a resync without one.
-      if (this.hasPassed(key, generation + 1)) continue;
+      if (this.hasLogged(key, generation + 1)) continue;
       this.#noteCreate(key, generation, reader.fields);
       if (known?.generation === generation && resynced.has(known)) records.remove(known);
       else if (known !== undefined && known.generation <= generation)

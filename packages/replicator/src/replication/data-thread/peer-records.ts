@@ -113,7 +113,7 @@ export class PeerRecords {
     if (generation === null || known?.entry === 'partial') return WriteResult.later;
     // A snapshot has hidden that commit from the sender.
     const isNew = tag > 0 && generation > 0 && generation !== known?.generation;
-    if (isNew && this.#commits.hasPassed(this.#key, generation)) return WriteResult.obsolete;
+    if (isNew && this.#commits.hasLogged(this.#key, generation)) return WriteResult.obsolete;
     const { mode, epoch, active } = context.role(group);
     const isFromActive = message.from === active;
     const version = { flow, generation, revision };

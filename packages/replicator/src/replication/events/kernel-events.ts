@@ -14,7 +14,7 @@ import type { Applier } from '../inject/applier.ts';
 import { isRenewedElsewhere, isSuspectDestroy, outlives } from '../kernel/entry-timeouts.ts';
 import type { Forwarders } from '../relay/forwarders.ts';
 import type { OwnerChanges } from '../relay/owner-changes.ts';
-import type { Reconciler } from '../resync/reconciler.ts';
+import type { Resync } from '../resync/resync.ts';
 import type { UnprotectedFlows } from '../sync-mode/unprotected-flows.ts';
 
 interface Context
@@ -26,7 +26,7 @@ interface Context
   readonly capture: Capture;
   readonly foreignDeletes: ForeignDeletes;
   readonly sync: UnprotectedFlows;
-  readonly reconciler: Reconciler;
+  readonly resync: Resync;
   readonly forwarders: Forwarders;
   readonly ownerChanges: OwnerChanges;
   /** A packet has passed this kernel, which is not the active node's. */
@@ -49,9 +49,9 @@ export class KernelEvents {
   handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
     // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
     if (entry.status & ConntrackStatus.natClash) return;
-    const { capture, reconciler, domain, notePacket } = this.#context;
-    reconciler.noteEvent(entry);
-    if (kind === KernelEventKind.new) reconciler.noteNew(entry);
+    const { capture, resync, domain, notePacket } = this.#context;
+    resync.noteEvent(entry);
+    if (kind === KernelEventKind.new) resync.noteNew(entry);
     this.#noteRevoked(kind, entry, portId);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
     if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);
@@ -77,7 +77,7 @@ export class KernelEvents {
     const slot = livesOn ? table.find(entry) : -1;
     if (slot < 0) return false;
     // A change of the mode empties the applier's queue. With these flags, a promotion or a resync restores the flow.
-    changeFlags(table, slot, SlotFlag.cutShort, SlotFlag.seenInKernel);
+    changeFlags(table, slot, SlotFlag.needsRestore, SlotFlag.seenInKernel);
     applier.restore(slot);
     return true;
   }
@@ -93,8 +93,8 @@ export class KernelEvents {
 
   /** An event of the data thread itself. */
   handleRecord(kind: number, flow: FlowFields, value: number): void {
-    const { capture, reconciler, sync, applier, domain } = this.#context;
-    if (kind !== DataEvent.ended) reconciler.noteEvent(flow);
+    const { capture, resync, sync, applier, domain } = this.#context;
+    if (kind !== DataEvent.ended) resync.noteEvent(flow);
     else if (domain.contains(flow)) applier.end(flow, Reason.closed, value);
     if (kind === DataEvent.written) {
       this.#context.revoked.forget(flow);
@@ -124,7 +124,7 @@ export class KernelEvents {
   /** The rows that have the flow's tuples were kept from the kernel. */
   #onDropped(flow: FlowFields, result: number): void {
     const { table, applier, forwarders } = this.#context;
-    if (!isClosedTcp(flow)) this.#context.reconciler.pace.doubt();
+    if (!isClosedTcp(flow)) this.#context.resync.pace.requireFull();
     // This kernel has seen it close.
     if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
     if (result !== 0 && applier.mode === 'standby') applier.end(flow, Reason.revoked);
@@ -158,7 +158,7 @@ export class KernelEvents {
     if (slot < 0) return;
     const isEnd = applier.mode === 'addOnly' && value !== withheld;
     let flags = table.localFlags(slot);
-    if (isEnd && isSuspectDestroy(entry, portId)) flags |= SlotFlag.cutShort;
+    if (isEnd && isSuspectDestroy(entry, portId)) flags |= SlotFlag.needsRestore;
     else if (isEnd && this.#isOfRow(entry, slot)) flags |= ended;
     table.setLocalFlags(slot, flags & ~SlotFlag.inKernel);
     const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));

@@ -9,7 +9,7 @@ export const SlotFlag = {
   /** This kernel destroyed the flow while the node did not capture: it is not created again at promotion (rule K8). */
   destroyedHere: 1 << 2,
   /** This kernel destroyed it with an address, or may have: that is no end, and the next promotion brings it back (rule K6). */
-  cutShort: 1 << 3,
+  needsRestore: 1 << 3,
   /** Its key waits in the applier's queue. */
   queued: 1 << 4,
   /** The running dump has shown it. */

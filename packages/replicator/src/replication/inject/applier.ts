@@ -243,12 +243,12 @@ export class Applier {
   }
 
   #checkIdle(): void {
-    if (!this.#isRunning && this.#reach(this.#appliedIndex))
+    if (!this.#isRunning && this.#advanceTo(this.#appliedIndex))
       this.#context.dispatch({ kind: 'poll' });
   }
 
   /** The changes up to this index are written. @returns whether the kernel's index has moved */
-  #reach(index: number): boolean {
+  #advanceTo(index: number): boolean {
     const reached = Math.min(index, this.#retries.index);
     const isBlocked = this.#mode === 'blocked' && this.#context.table.size > 0;
     if (this.isBehind || isBlocked || reached <= this.#kernelIndex) return false;
@@ -308,7 +308,7 @@ export class Applier {
     } finally {
       this.#sentQueuedAtMs = Number.POSITIVE_INFINITY;
     }
-    this.#reach(index);
+    this.#advanceTo(index);
   }
 
   /** Fills a page while the kernel works on those before. */

@@ -107,13 +107,13 @@ export class CommittedChanges {
 
   #markOwn(slot: number, replaced: boolean): void {
     const { table } = this.#context;
-    const { inKernel, seenInKernel, checksWindows, destroyedHere, cutShort } = SlotFlag;
+    const { inKernel, seenInKernel, checksWindows, destroyedHere, needsRestore } = SlotFlag;
     const own = replaced || !(table.localFlags(slot) & inKernel) ? checksWindows : 0;
     changeFlags(
       table,
       slot,
       inKernel | seenInKernel | own,
-      destroyedHere | (replaced ? cutShort : 0),
+      destroyedHere | (replaced ? needsRestore : 0),
     );
   }
 }

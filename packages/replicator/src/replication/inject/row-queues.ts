@@ -32,7 +32,7 @@ export interface InjectContext
   readonly write: (page: RecordWriter) => Promise<Int32Array>;
 }
 
-const { inKernel, seenInKernel, destroyedHere, cutShort, queued } = SlotFlag;
+const { inKernel, seenInKernel, destroyedHere, needsRestore, queued } = SlotFlag;
 const [page, reader] = [new RecordWriter(), new RecordReader()];
 const [key, row] = [new FlowKeyProbe(), new FlowRecord()];
 
@@ -99,7 +99,7 @@ export class RowQueue extends KeyQueue {
   #onResult(slot: number, result: number): void {
     const { table, retries, mode } = this.#context;
     if (result === WriteResult.taken)
-      changeFlags(table, slot, inKernel | seenInKernel, destroyedHere | cutShort);
+      changeFlags(table, slot, inKernel | seenInKernel, destroyedHere | needsRestore);
     else changeFlags(table, slot, 0, inKernel);
     if (result === WriteResult.later || result === -Errno.eexist) retries.add(slot);
     // The active node's kernel has given the NAT port to another flow of the table. The next resync deletes this row.

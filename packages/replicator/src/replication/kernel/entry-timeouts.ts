@@ -101,7 +101,7 @@ export class EntryTimeouts {
    * Whether a flow has less left in a kernel that has begun to see its packets than it may need until the next one.
    * Its entry was written some time ago, and packets went through another kernel since.
    */
-  isWorn(row: FlowFields, entry: FlowFields): boolean {
+  hasAgedTimeout(row: FlowFields, entry: FlowFields): boolean {
     // The end of the handshake may have been committed after the VIP came.
     if (isHalfOpenTcp(entry)) return isEstablishedTcp(row) || this.mayBeEstablished(row);
     if (!isTimed(entry) || this.isFixed(entry)) return false;
@@ -152,7 +152,7 @@ export class EntryTimeouts {
     if (!isTimed(entry) || this.isFixed(entry)) return false;
     if (isEstablishedTcp(entry)) return this.#isExtendedConnection(entry);
     if (isEstablishedTcp(row)) return false;
-    // No extension is that long: the entry got it for being worn.
+    // No extension is that long: the entry got it because its timeout had aged.
     if (isHalfOpenTcp(entry) && entry.timeoutSeconds > 2 * this.#options.extensionSeconds)
       return false;
     return this.isExtended(entry) && entry.timeoutSeconds > this.rearmedSeconds(row);

@@ -13,7 +13,7 @@ interface Context
 /** Longer than `nf_conntrack_tcp_timeout_unacknowledged`, so that it outlasts every timeout that packets can shorten. */
 export const quietMsMax = 600_000;
 /** Hosts still send to a former MASTER for so long. */
-export const strayMs = 2_000;
+export const latePacketsMs = 2_000;
 const countAgeMs = 250;
 
 /** Whether packets of a group pass this kernel although it is not the active node's. */
@@ -24,7 +24,7 @@ export class Forwarding {
   #packets: number | undefined;
   #countedAtMs = Number.NEGATIVE_INFINITY;
   #packetAtMs = Number.NEGATIVE_INFINITY;
-  #strayUntilMs = Number.NEGATIVE_INFINITY;
+  #latePacketsUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: Context) {
     this.#context = context;
@@ -57,9 +57,9 @@ export class Forwarding {
       // Where standbys forward, this firewall keeps its traffic when the VIPs leave.
       this.#packetAtMs =
         forwarders.isShared && !this.#isAsymmetric ? nowMs : Number.NEGATIVE_INFINITY;
-      this.#strayUntilMs = nowMs + strayMs;
+      this.#latePacketsUntilMs = nowMs + latePacketsMs;
     }
-    if (nowMs < this.#strayUntilMs || nowMs - this.#countedAtMs < countAgeMs) return;
+    if (nowMs < this.#latePacketsUntilMs || nowMs - this.#countedAtMs < countAgeMs) return;
     const before = this.#packets;
     this.#packets = isMasterBeside(group) ? undefined : kernel.forwardedPackets();
     this.#countedAtMs = nowMs;
@@ -69,7 +69,7 @@ export class Forwarding {
   /** @returns whether it is the first for a long time */
   notePacket(): boolean {
     const nowMs = this.#context.clock.nowMs();
-    if (nowMs < this.#strayUntilMs) return false;
+    if (nowMs < this.#latePacketsUntilMs) return false;
     const isFirst = nowMs - this.#packetAtMs >= quietMsMax;
     this.#packetAtMs = nowMs;
     return isFirst;

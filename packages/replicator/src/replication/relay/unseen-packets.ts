@@ -42,7 +42,7 @@ export class UnseenPackets {
     const { table, capture, applier } = this.#context;
     const seconds = applier.timeouts.rearmedSeconds(row);
     if (isOpenTcp(entry)) {
-      if (!this.#isCutShort(slot, row, entry, seconds)) return;
+      if (!this.#hasShortenedTimeout(slot, row, entry, seconds)) return;
       table.setLocalFlags(slot, table.localFlags(slot) | SlotFlag.keptIdle);
       applier.note('movedAway', slot);
     } else if (entry.protocol !== Protocol.udp || !(entry.status & ConntrackStatus.assured)) return;
@@ -60,7 +60,12 @@ export class UnseenPackets {
    * A kernel that sees one direction gives an idle connection five minutes, and does not always show why. So an entry expires only if no
    * packet has changed its timeout since it was last renewed.
    */
-  #isCutShort(slot: number, row: FlowFields, entry: FlowFields, wholeSeconds: number): boolean {
+  #hasShortenedTimeout(
+    slot: number,
+    row: FlowFields,
+    entry: FlowFields,
+    wholeSeconds: number,
+  ): boolean {
     const { table } = this.#context;
     if (Math.abs(row.timeoutSeconds - entry.timeoutSeconds) > driftSecondsMax) {
       table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.keptIdle);

@@ -40,8 +40,8 @@ const foundMax = 4_096;
 /** The active node's resync. Its kernel is authoritative, so the differences go to the log. */
 export class ActiveScan extends Scan<ActiveScanContext> {
   /** The rows that the kernel has lost, and those with NAT to an address that did not move here. */
-  readonly #gone = new FlowKeyList(this.context.options.reconciler.deletesMax);
-  readonly #stranded = new FlowKeyList(this.context.options.reconciler.deletesMax);
+  readonly #gone = new FlowKeyList(this.context.options.resync.deletesMax);
+  readonly #stranded = new FlowKeyList(this.context.options.resync.deletesMax);
 
   /** The first replied flows that it has logged. Most were only new, and their events have come since. */
   readonly #found: FlowKeyProbe[] = [];
@@ -74,11 +74,11 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
     const { capture, applier, unseen, extensions } = this.context;
     const [{ timeouts }, { row }] = [applier, this];
-    const isWorn = extensions === 'all' && timeouts.isWorn(row, entry);
-    if (isWorn && isOutdated && isEstablishedTcp(entry)) applier.note('movedHere', slot);
+    const hasAgedTimeout = extensions === 'all' && timeouts.hasAgedTimeout(row, entry);
+    if (hasAgedTimeout && isOutdated && isEstablishedTcp(entry)) applier.note('movedHere', slot);
     if (isOutdated) return;
     const hasExtension = extensions !== 'none' && timeouts.hasExtension(row, entry);
-    if (hasExtension || isWorn) {
+    if (hasExtension || hasAgedTimeout) {
       applier.note('movedHere', slot);
       // An extended timeout shows nothing about the flow's packets, so it must not reach the log.
       entry.timeoutSeconds = hasExtension ? timeouts.ownSeconds(row) : timeouts.rearmedSeconds(row);

@@ -16,7 +16,7 @@ export class FullPace {
   readonly #context: Context;
   #dueMs = 0;
   #dropsSeen = 0;
-  #isDoubted = false;
+  #isFullRequired = false;
   /** Until then, a full resync waits while `#changes` is as it was before the last one. */
   #restUntilMs = 0;
   #changesSeen = '';
@@ -34,14 +34,14 @@ export class FullPace {
   }
 
   /** The kernel may differ from the table in any flow. */
-  doubt(): void {
+  requireFull(): void {
     this.#dueMs = this.#restUntilMs = 0;
-    this.#isDoubted = true;
+    this.#isFullRequired = true;
   }
 
   /** A full resync begins. It may miss what happens from now on. */
   begin(): void {
-    [this.#dueMs, this.#isDoubted, this.#dropsSeen] = [0, false, this.#drops];
+    [this.#dueMs, this.#isFullRequired, this.#dropsSeen] = [0, false, this.#drops];
     [this.#restUntilMs, this.#changesSeen] = [0, this.#changes];
   }
 
@@ -50,7 +50,7 @@ export class FullPace {
     const { clock, options, kernel } = this.#context;
     const { entries } = scan.progress;
     if (
-      this.#isDoubted ||
+      this.#isFullRequired ||
       scan.hasSurprises ||
       scan.isUnclean ||
       lookupCost * scan.nearRows > entries
@@ -62,7 +62,7 @@ export class FullPace {
         ? Math.min(scan.farSeconds, kernel.timeouts().tcpEstablishedSeconds)
         : Infinity;
     const pauseMsMax = 1_000 * Math.min(pauseSecondsMax, leftSeconds / 3);
-    const msPerEntry = options.reconciler.fullPauseMsPerEntry ?? fullPauseMsPerEntry;
+    const msPerEntry = options.resync.fullPauseMsPerEntry ?? fullPauseMsPerEntry;
     const pauseMs = Math.min(entries * msPerEntry, pauseMsMax);
     this.#dueMs = clock.nowMs() + pauseMs;
     if (!scan.hasSilentFlows)

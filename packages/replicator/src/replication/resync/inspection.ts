@@ -35,7 +35,10 @@ export class Inspection extends Scan<Context> {
     // In a split brain, some of the packets pass the other MASTER.
     if (endsExtensions && checksWindows(entry)) applier.note('movedAway', slot);
     if (isOutdated) return;
-    if (endsExtensions && (timeouts.hasExtension(row, entry) || timeouts.isWorn(row, entry)))
+    if (
+      endsExtensions &&
+      (timeouts.hasExtension(row, entry) || timeouts.hasAgedTimeout(row, entry))
+    )
       applier.note('movedHere', slot);
     const attributes = entryDifference('none', row, entry);
     if (attributes === 0) return;
@@ -68,7 +71,9 @@ export class Inspection extends Scan<Context> {
   /** The kernel lacks the row's connection. Whether it has ended here, and so must not be written again. */
   #hasLeft(flags: number): boolean {
     const wasInKernel = (flags & (SlotFlag.inKernel | SlotFlag.destroyedHere)) !== 0;
-    return wasInKernel && !(flags & SlotFlag.cutShort) && this.context.tenure.hasEnded(this.row);
+    return (
+      wasInKernel && !(flags & SlotFlag.needsRestore) && this.context.tenure.hasEnded(this.row)
+    );
   }
 
   /** Each kernel expires a closed connection at its own time, which is no difference. */

@@ -4,7 +4,7 @@ import type { Capture } from '../capture/capture.ts';
 import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
-import type { Reconciler } from './reconciler.ts';
+import type { Resync } from './resync.ts';
 
 interface Context
   extends Pick<
@@ -23,7 +23,7 @@ interface Context
   > {
   readonly applier: Applier;
   readonly capture: Capture;
-  readonly reconciler: Reconciler;
+  readonly resync: Resync;
 }
 
 /** Of one turn of the loop: heartbeats and timers wait meanwhile. */
@@ -61,7 +61,7 @@ export class Promotion {
 
   /** The flags no longer show what the kernel has. */
   forget(): void {
-    this.#context.reconciler.flags = 'stale';
+    this.#context.resync.flags = 'stale';
   }
 
   /** This node owns the epoch, and is about to capture. */
@@ -115,12 +115,11 @@ export class Promotion {
   }
 
   async #fill(ownsEpoch: boolean, needsExpectations: boolean): Promise<void> {
-    const { applier, reconciler, tenure } = this.#context;
+    const { applier, resync, tenure } = this.#context;
     const isSameMode = applier.watchMode();
     const beginTenure = tenure.prepare(ownsEpoch);
     // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
-    if (reconciler.flags !== 'current')
-      await this.#visitRows((slot) => this.#restoreCutShort(slot));
+    if (resync.flags !== 'current') await this.#visitRows((slot) => this.#restoreMarked(slot));
     await this.#compare();
     await this.#visitRows((slot) => this.#prepare(slot));
     await applier.drained();
@@ -129,10 +128,10 @@ export class Promotion {
   }
 
   async #compare(): Promise<void> {
-    const { reconciler } = this.#context;
-    if (reconciler.flags === 'current') return;
-    await reconciler.run('promotion', 'inspect');
-    reconciler.flags = 'current';
+    const { resync } = this.#context;
+    if (resync.flags === 'current') return;
+    await resync.run('promotion', 'inspect');
+    resync.flags = 'current';
   }
 
   #visitRows(visit: (slot: number) => void): Promise<void> {
@@ -153,17 +152,17 @@ export class Promotion {
 
   #prepare(slot: number): void {
     const { table, applier } = this.#context;
-    if (this.#restoreCutShort(slot)) return;
+    if (this.#restoreMarked(slot)) return;
     const hasEntered = table.localFlags(slot) & (SlotFlag.inKernel | SlotFlag.destroyedHere);
     if (!hasEntered && this.#context.isOwnRow(slot)) applier.enqueue(slot);
   }
 
   /** @returns whether the kernel has destroyed the flow with an address; it is then queued */
-  #restoreCutShort(slot: number): boolean {
+  #restoreMarked(slot: number): boolean {
     const { table, applier } = this.#context;
     const flags = table.localFlags(slot);
-    if ((flags & SlotFlag.cutShort) === 0 || !this.#context.isOwnRow(slot)) return false;
-    table.setLocalFlags(slot, flags & ~(SlotFlag.cutShort | SlotFlag.inKernel));
+    if ((flags & SlotFlag.needsRestore) === 0 || !this.#context.isOwnRow(slot)) return false;
+    table.setLocalFlags(slot, flags & ~(SlotFlag.needsRestore | SlotFlag.inKernel));
     applier.enqueue(slot);
     return true;
   }

@@ -57,7 +57,8 @@ export interface ScanContext
   readonly isPartial: boolean;
 }
 
-const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, cutShort, queued } = SlotFlag;
+const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, needsRestore, queued } =
+  SlotFlag;
 /** A row with more time left can wait for the next full scan. */
 const nearSeconds = 1_200;
 
@@ -144,10 +145,10 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
 
   async #lookUpNear(): Promise<void> {
     const { table, domain, slice, options } = this.context;
-    const [due, startMs] = [new FlowKeyList(options.reconciler.deletesMax), table.nowMs()];
+    const [due, startMs] = [new FlowKeyList(options.resync.deletesMax), table.nowMs()];
     this.digest = null;
     await slice.walk(table, (slot) => {
-      const flags = table.localFlags(slot) & (inKernel | missedOnce | destroyedHere | cutShort);
+      const flags = table.localFlags(slot) & (inKernel | missedOnce | destroyedHere | needsRestore);
       if (flags === inKernel && !this.#isNear(slot, startMs)) return;
       table.read(slot, this.row, startMs);
       if (domain.contains(this.row)) due.add(this.row);

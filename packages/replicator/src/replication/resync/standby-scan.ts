@@ -55,7 +55,7 @@ export class StandbyScan extends Scan<Context> {
     otherKey: this.#wanted,
     hasRaced: false,
   };
-  readonly #deletesMax = this.context.options.reconciler.deletesMax;
+  readonly #deletesMax = this.context.options.resync.deletesMax;
   /** The rows that the kernel lacked, until they are counted. The table's size limits it. */
   readonly #missing = new KeyQueue(Infinity);
   #hasMissing = false;

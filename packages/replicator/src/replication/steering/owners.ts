@@ -68,8 +68,8 @@ export function wantedOwners(owners: readonly number[], view: View): readonly nu
   const effective = effectiveOwners(owners, view);
   const failed = owners.filter((slot, bucket) => slot !== effective[bucket]);
   // Two firewalls that cannot reach each other must not take each other's buckets in turns.
-  const isDisputed = failed.some((slot) => slot !== noOwner && view.connected.includes(slot));
-  if (failed.length > 0) return isDisputed && !owners.includes(self.slot) ? owners : effective;
+  const isContradicted = failed.some((slot) => slot !== noOwner && view.connected.includes(slot));
+  if (failed.length > 0) return isContradicted && !owners.includes(self.slot) ? owners : effective;
   if (!self.isReady || !view.isReachable) return owners;
   // Only a ready firewall is known to have shared its flows.
   const givers = ready.filter((slot) => owners.includes(slot));

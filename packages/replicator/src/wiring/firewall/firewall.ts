@@ -168,7 +168,7 @@ export class Firewall {
       activeGroups: () => active().map(({ parts }) => parts.census),
       seenIn: (entry) => groupOf(entry)?.parts.carried.seenIn(entry) ?? 0,
       pathFindings: (flows) => {
-        const byGroup = groups.map(({ reach }) => reach?.flowFindings());
+        const byGroup = groups.map(({ pathChecks }) => pathChecks?.flowFindings());
         return flows.map((it) => byGroup[context.selectors.indexOf(it)]?.of(it) ?? null);
       },
     });
@@ -212,7 +212,7 @@ export class Firewall {
   check(): void {
     this.#checkAddresses();
     for (const group of this.groups) {
-      group.reach?.check();
+      group.pathChecks?.check();
       group.dispatch({ kind: 'poll' });
     }
     this.link.publish();
@@ -306,7 +306,7 @@ export class Firewall {
     );
   }
 
-  /** A node that starts is barred until it has checked its kernel, which is no fault. */
+  /** A node that starts is disqualified until it has checked its kernel, which is no fault. */
   #forwardingFault(wasReady: boolean): ForwardingFault | null {
     const { routeSink, consensus } = this.context;
     const [router] = routeSink?.status.missingRouters ?? [];
@@ -314,8 +314,8 @@ export class Firewall {
       return { reason: 'no-route', text: `it has no route to the router ${router}` };
     if (consensus.isGuest) return { reason: 'storage', text: 'its storage has failed' };
     if (!wasReady) return null;
-    const barred = this.groups.find((it) => it.isBarred && !it.state.isDrained);
-    if (barred !== undefined) return barred.notReady;
+    const disqualified = this.groups.find((it) => it.isDisqualified && !it.state.isDrained);
+    if (disqualified !== undefined) return disqualified.notReady;
     const text = this.context.sharedStateLack?.(true);
     return text ? { reason: 'shared-state', text } : null;
   }
@@ -358,7 +358,7 @@ export class Firewall {
     if (!routeSink) return null;
     const facts = () => ({
       isReady: this.isReady,
-      isBarred: groups.some(({ isBarred }) => isBarred),
+      isDisqualified: groups.some(({ isDisqualified }) => isDisqualified),
       isMaster: groups[0]!.activity.mastering,
     });
 
@@ -390,7 +390,7 @@ export class Firewall {
     if (message.kind === PeerMessageKind.beacon) {
       group?.onBeacon(message);
       this.context.sleep.onBeacon(message.node, message.sequence);
-    } else if (message.kind === PeerMessageKind.reach) group?.reach?.onMessage(message);
+    } else if (message.kind === PeerMessageKind.pathChecks) group?.pathChecks?.onMessage(message);
     else if (message.kind === PeerMessageKind.ownerChanges)
       group?.parts.ownerChanges.onMessage(message).catch(onError);
     else if (

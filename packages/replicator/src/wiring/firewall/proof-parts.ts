@@ -29,7 +29,7 @@ export function makeProofParts(
       ...groups.filter(isStandby).map((it) => it.applier.kernelIndex),
     );
   const onDifference = (): void => {
-    for (const { parts } of groups) parts.reconciler.pace.doubt();
+    for (const { parts } of groups) parts.resync.pace.requireFull();
   };
   const isReady = (): boolean => groups.some(isStandby);
   return {

@@ -12,7 +12,7 @@ import type { GroupParts } from './group-parts.ts';
 interface Group {
   readonly gap: number;
   readonly parts: GroupParts;
-  readonly reach: PathResults | null;
+  readonly pathChecks: PathResults | null;
   dispatch(input: Input): void;
   settle(): Promise<boolean>;
 }
@@ -35,9 +35,9 @@ export class ActiveDumps {
 
   /** An epoch begins. */
   restart(): void {
-    const { reach } = this.#group;
+    const { pathChecks } = this.#group;
     this.coverage = '';
-    this.#untested = reach && new UntestedPaths(reach);
+    this.#untested = pathChecks && new UntestedPaths(pathChecks);
   }
 
   /** Has the flows counted again when a standby's path has become untested, or is proven. */

@@ -32,8 +32,8 @@ import { Forwarding } from '../../replication/relay/forwarding.ts';
 import { OwnerChanges } from '../../replication/relay/owner-changes.ts';
 import { ExpectationComparison } from '../../replication/resync/expectation-comparison.ts';
 import { Promotion } from '../../replication/resync/promotion.ts';
-import { ReconcileSchedule } from '../../replication/resync/reconcile-schedule.ts';
-import { Reconciler } from '../../replication/resync/reconciler.ts';
+import { Resync } from '../../replication/resync/resync.ts';
+import { ResyncSchedule } from '../../replication/resync/resync-schedule.ts';
 import type { DumpObserver, Truth } from '../../replication/resync/scan.ts';
 import type { Steering } from '../../replication/steering/steering.ts';
 import type { UnprotectedFlows } from '../../replication/sync-mode/unprotected-flows.ts';
@@ -80,8 +80,8 @@ export interface GroupParts extends GroupContext {
   readonly capture: Capture;
   readonly changes: CommittedChanges;
   readonly kernelEvents: KernelEvents;
-  readonly reconciler: Reconciler;
-  readonly schedule: ReconcileSchedule;
+  readonly resync: Resync;
+  readonly schedule: ResyncSchedule;
   readonly expectations: ExpectationComparison;
   readonly promotion: Promotion;
   readonly forwarding: Forwarding;
@@ -123,7 +123,7 @@ function makeGroupContext(
     tenure: new Tenure(basics),
     revoked: new RevokedKeys({
       ...basics,
-      onRevoked: (flow) => parts().reconciler.noteEvent(flow),
+      onRevoked: (flow) => parts().resync.noteEvent(flow),
     }),
     isMaster: () => role.activity.mastering,
     domain: new Domain(options.domain, (flow) => selectors.isIn(group, flow)),
@@ -165,7 +165,7 @@ export function makeGroupParts(
   });
   const ownerChanges = new OwnerChanges({ ...context, capture });
   const expectations = new ExpectationComparison({ ...context, applier, capture, ownerChanges });
-  const reconciler: Reconciler = new Reconciler({
+  const resync: Resync = new Resync({
     ...context,
     applier,
     capture,
@@ -176,8 +176,8 @@ export function makeGroupParts(
     observe: (truth) =>
       firewall.unreplied.observe(carried.observe(capture.running ? role.observeDump(truth) : null)),
   });
-  const promotion: Promotion = new Promotion({ ...context, applier, capture, reconciler });
-  const schedule: ReconcileSchedule = new ReconcileSchedule({ ...context, applier, reconciler });
+  const promotion: Promotion = new Promotion({ ...context, applier, capture, resync });
+  const schedule: ResyncSchedule = new ResyncSchedule({ ...context, applier, resync });
   const kernelEvents = new KernelEvents({
     ...context,
     applier,
@@ -185,7 +185,7 @@ export function makeGroupParts(
     foreignDeletes,
     forwarders,
     ownerChanges,
-    reconciler,
+    resync,
     sync,
     notePacket: () => isRelaying(options, role) && forwarding.notePacket() && firewall.publish(),
   });
@@ -201,7 +201,7 @@ export function makeGroupParts(
     kernelEvents,
     ownerChanges,
     promotion,
-    reconciler,
+    resync,
     schedule,
     changes: new CommittedChanges({ ...context, applier, disk }),
     census: censusOf({ ...context, applier, capture }, firewall, role),

@@ -22,7 +22,7 @@ import {
   type RoleState,
 } from '../../cluster/role/state.ts';
 import { initialState, step } from '../../cluster/role/step.ts';
-import { Reach } from '../../health/path-checks/reach.ts';
+import { PathChecks } from '../../health/path-checks/path-checks.ts';
 import { lossyModesOf } from '../../health/report.ts';
 import { Heartbeat } from '../../replication/capture/heartbeat.ts';
 import { commitCaptured, settle } from '../../replication/capture/settle.ts';
@@ -40,7 +40,7 @@ import { TrackFileWriter } from './track-file-writer.ts';
 /** A disk that hangs stops the track file's renewal too. The standbys have to step back before keepalived notices that. */
 const stuckMs = 2_000;
 
-const barringReasons: readonly NotReady['reason'][] = [
+const disqualifyingReasons: readonly NotReady['reason'][] = [
   'no-capacity',
   'path',
   'path-flapping',
@@ -62,7 +62,7 @@ export class TrafficGroup {
   readonly applier: Applier;
   readonly beacons: Beacons;
   /** null if the path checks are off. */
-  readonly reach: Reach | null;
+  readonly pathChecks: PathChecks | null;
   readonly #options: ReplicatorOptions;
   #roleOptions: RoleOptions;
   readonly #policy: ModePolicy;
@@ -115,14 +115,14 @@ export class TrafficGroup {
       followsVips: () => this.#followsVips,
       isBackup: () => this.#isBackup,
       dispatch: (input) => this.dispatch(input),
-      mayClean: () => mayClean(this.#state, clock.nowMs(), options.reconciler.cleanAfterBackupMs),
+      mayClean: () => mayClean(this.#state, clock.nowMs(), options.resync.cleanAfterBackupMs),
       hasGap: () => this.gap !== 0,
       hasLostTraffic: () => this.#hasLostTraffic,
       isReady: () => this.isReady,
       untestedOnPath: () => this.#dumps.untestedOnPath(),
       observeDump: (truth) => this.#dumps.observe(truth),
     });
-    this.parts.reconciler.wasMaster = context.state.activations.mayHaveCarried(name, options.node);
+    this.parts.resync.wasMaster = context.state.activations.mayHaveCarried(name, options.node);
     this.domain = this.parts.domain;
     this.applier = this.parts.applier;
     const revokedContext = {
@@ -132,7 +132,7 @@ export class TrafficGroup {
     };
     this.#revokedExpiry = new RevokedExpiry(revokedContext);
     this.#revokedHandOver = new RevokedHandOver(revokedContext);
-    this.reach = this.#makeReach();
+    this.pathChecks = this.#makePathChecks();
     this.#effects = this.#makeEffects();
     this.beacons = new Beacons({ node: options.node, group: name }, context, () => this.#beacon());
     this.#heartbeat = new Heartbeat(this.parts, () => ({
@@ -198,7 +198,7 @@ export class TrafficGroup {
 
   get dataSettings(): GroupSettings {
     const { epoch } = this.#context.state.group(this.name);
-    const { capture, isForwarding, reconciler, tenure, forwarders } = this.parts;
+    const { capture, isForwarding, resync, tenure, forwarders } = this.parts;
     const isOnlyForwarder = this.activity.mastering && this.#followsVips;
     const isAuthoritative = isOnlyForwarder || (this.isActive && !forwarders.isShared);
     return {
@@ -207,12 +207,12 @@ export class TrafficGroup {
       active: this.#activeNode,
       isMaster: this.activity.mastering,
       forwards: isForwarding(),
-      wasMaster: reconciler.wasMaster,
+      wasMaster: resync.wasMaster,
       hasResumed: tenure.isResumed && tenure.isUnrivaled && isAuthoritative,
       hasTenure: tenure.isUnrivaled && isOnlyForwarder,
       isOnlyForwarder,
       hasLostTraffic: this.#hasLostTraffic,
-      resyncedLosses: reconciler.resyncedLosses,
+      resyncedLosses: resync.resyncedLosses,
       isTableFull: capture.isFull,
     };
   }
@@ -228,13 +228,13 @@ export class TrafficGroup {
   }
 
   /** It is not ready for a reason that a quorum would not remove. */
-  get isBarred(): boolean {
+  get isDisqualified(): boolean {
     if (this.#state.isDrained) return true;
     const facts = this.#facts();
     const notReady = notReadyOf(this.#roleOptions, this.#state, facts);
     return (
       notReady !== null &&
-      (notReady === facts.missingHooks || barringReasons.includes(notReady.reason))
+      (notReady === facts.missingHooks || disqualifyingReasons.includes(notReady.reason))
     );
   }
 
@@ -251,10 +251,10 @@ export class TrafficGroup {
     const { events } = this.#context;
     const noteVips = (): void => {
       this.parts.forwarding.check();
-      if (this.activity.mastering) this.parts.reconciler.wasMaster = true;
+      if (this.activity.mastering) this.parts.resync.wasMaster = true;
       this.parts.tenure.check();
     };
-    this.reach?.start();
+    this.pathChecks?.start();
     this.activity.onChange(() => {
       const { state } = this.activity;
       this.#context.sleep.wake();
@@ -262,7 +262,7 @@ export class TrafficGroup {
       noteVips();
       this.dispatch({ kind: 'poll' });
       // A new MASTER may be deferring its claim to this one.
-      if (this.reach !== null && this.#policy.electsWithoutQuorum) this.beacons.send();
+      if (this.pathChecks !== null && this.#policy.electsWithoutQuorum) this.beacons.send();
       this.#context.wake();
     });
     noteVips();
@@ -274,7 +274,7 @@ export class TrafficGroup {
     this.dispatch({ kind: 'stop' });
     const { schedule, expectations } = this.parts;
     expectations.poll.stop();
-    this.reach?.stop();
+    this.pathChecks?.stop();
     for (const part of [schedule, this.beacons, this.#heartbeat, this.#tasks, this.#alarm])
       part.stop();
   }
@@ -325,10 +325,10 @@ export class TrafficGroup {
   onActivation(node: string, index: number, before: GroupState): void {
     if (node === this.#options.node) {
       if (!this.#lacksVips) this.parts.tenure.inferFrom(before, index);
-      this.parts.reconciler.wasMaster = true;
+      this.parts.resync.wasMaster = true;
     }
     this.parts.tenure.check();
-    this.reach?.check();
+    this.pathChecks?.check();
     this.dispatch({ kind: 'activation', index, before });
   }
 
@@ -352,8 +352,7 @@ export class TrafficGroup {
   onRestoring(): Promise<void> {
     this.dispatch({ kind: 'restoring' });
     this.applier.reset();
-    if (!this.activity.mastering && !this.parts.isForwarding())
-      this.parts.reconciler.forgoHandOver();
+    if (!this.activity.mastering && !this.parts.isForwarding()) this.parts.resync.forgoHandOver();
     return this.parts.promotion.forgetTable((row) => this.parts.changes.flowRemoved(row));
   }
 
@@ -364,7 +363,7 @@ export class TrafficGroup {
   }
 
   onOverrun(): void {
-    this.parts.reconciler.losses += 1;
+    this.parts.resync.losses += 1;
     // Entries that a standby's kernel has lost without an event must not count as closed at a promotion.
     if (this.applier.mode === 'standby') this.parts.promotion.forget();
     this.dispatch({ kind: 'events-lost' });
@@ -396,15 +395,15 @@ export class TrafficGroup {
     this.beacons.receive(message);
     // A deferred claim and a failback that waits depend on the MASTER's beacon.
     const isDelayed = this.isReady && this.#state.trackValue === 0;
-    if (this.reach !== null && (this.role.name === 'claiming' || isDelayed))
+    if (this.pathChecks !== null && (this.role.name === 'claiming' || isDelayed))
       this.dispatch({ kind: 'poll' });
   }
 
-  #makeReach(): Reach | null {
+  #makePathChecks(): PathChecks | null {
     const { openNetwork, selectors, probeBudget, kernel, disk } = this.#context;
     const { groups, kernelIncarnation } = this.#options;
     if (openNetwork === undefined || this.#options.pathChecks === 'off') return null;
-    return new Reach(this.#options.node, this.name, {
+    return new PathChecks(this.#options.node, this.name, {
       ...this.#context,
       ...openNetwork(this.name),
       budget: probeBudget,
@@ -433,13 +432,13 @@ export class TrafficGroup {
   }
 
   #facts(): Facts {
-    const { clock, consensus, state, table, hooksWatch, routeSink, moveBars } = this.#context;
+    const { clock, consensus, state, table, hooksWatch, routeSink, moveBlockers } = this.#context;
     const { mastering, advertIntervalMs = null, priority = null, failbackDelayMs } = this.activity;
     const onlyReports = this.#options.pathChecks === 'report' || !this.#roleOptions.writesKernel;
     return {
       nowMs: clock.nowMs(),
       vrrp: { state: this.activity.state, mastering, advertIntervalMs, priority, failbackDelayMs },
-      reach: onlyReports ? undefined : this.reach?.facts,
+      pathChecks: onlyReports ? undefined : this.pathChecks?.facts,
       peers: this.beacons.peers,
       needsActiveNode:
         Boolean(routeSink ?? this.#context.steering()) || this.parts.forwarding.isOnAsymmetricPath,
@@ -458,10 +457,11 @@ export class TrafficGroup {
       sharedStateLack: this.#context.sharedStateLack?.(this.isReady) ?? null,
       proofFailure: this.#context.proofFailure(),
       restore: this.#context.restorePhase(),
-      joinBar: this.#context.joinBar?.() ?? null,
-      failedMove: moveBars?.failure ?? null,
-      barsFailback: moveBars?.allowsFailback(this.name, state.group(this.name).epoch) === false,
-      isReclaiming: moveBars?.isReclaiming(this.name) === true,
+      joinBlocker: this.#context.joinBlocker?.() ?? null,
+      failedMove: moveBlockers?.failure ?? null,
+      blocksFailback:
+        moveBlockers?.allowsFailback(this.name, state.group(this.name).epoch) === false,
+      isReclaiming: moveBlockers?.isReclaiming(this.name) === true,
     };
   }
 
@@ -476,7 +476,7 @@ export class TrafficGroup {
     }
     if (name === 'starting' || name === 'stopped') return;
     this.#alarm.set(next.wakeAtMs);
-    if (beginsHandOver) this.#context.moveBars?.onHandOver(this.name);
+    if (beginsHandOver) this.#context.moveBlockers?.onHandOver(this.name);
     if (isCapturing(this.role)) this.#heartbeat.check();
     if (input.kind === 'activation' || this.#publishedActive !== this.#activeNode)
       this.#context.publish();

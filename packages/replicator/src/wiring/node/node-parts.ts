@@ -117,7 +117,7 @@ async function countAndRead(
   context: NodeContext,
 ): Promise<HostFacts> {
   const active = groups.filter(({ role }) => isCapturing(role));
-  const counted = active.map(({ parts }) => parts.reconciler.run('survey', 'inspect'));
+  const counted = active.map(({ parts }) => parts.resync.run('survey', 'inspect'));
   const [facts] = await Promise.all([context.hostFacts(), Promise.allSettled(counted)]);
   return facts;
 }
@@ -137,7 +137,7 @@ function makeVerification(
       inspect: async (namedMax) => {
         const all = new DifferenceList(namedMax);
         for (const { parts } of groups) {
-          const round = await parts.reconciler.run('verify', 'inspect');
+          const round = await parts.resync.run('verify', 'inspect');
           if (round?.found === undefined) return null;
           all.addAll(round.found);
           await parts.expectations.inspect(all);
@@ -145,7 +145,7 @@ function makeVerification(
         return all;
       },
       repair: async () => {
-        for (const { parts } of groups) await parts.reconciler.run('verify --repair', 'repair');
+        for (const { parts } of groups) await parts.resync.run('verify --repair', 'repair');
       },
       tableRepair: {
         made: (flow) => captureOf(flow)?.report(flow, false),

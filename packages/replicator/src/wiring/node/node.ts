@@ -94,8 +94,8 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     return Math.min(this.#appliedIndex, ...this.groups.map(({ applier }) => applier.kernelIndex));
   }
 
-  get isBarred(): boolean {
-    return this.#failure !== null || this.groups.some(({ isBarred }) => isBarred);
+  get isDisqualified(): boolean {
+    return this.#failure !== null || this.groups.some(({ isDisqualified }) => isDisqualified);
   }
 
   /** Joins the log, and on a firewall the kernel and VRRP. */
@@ -153,11 +153,11 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   }
 
   /** A full resync. keepalived's notify script may ask for it during a promotion, so that is waited for. */
-  async reconcileNow(reason = 'request'): Promise<void> {
+  async resyncNow(reason = 'request'): Promise<void> {
     const { clock } = this.dependencies;
     const deadlineMs = clock.nowMs() + promotionMs;
     for (const { parts } of this.groups) {
-      while (!(await parts.reconciler.run(reason, 'repair')) && clock.nowMs() < deadlineMs) {
+      while (!(await parts.resync.run(reason, 'repair')) && clock.nowMs() < deadlineMs) {
         await pause(clock, this.options.activity.retryMs);
       }
     }

@@ -104,16 +104,16 @@ function kernelStatus({ firewall, digestWatch }: StatusParts): KernelStatus {
   const groups = firewall?.groups.map(({ parts }) => parts) ?? [];
   const { kernel, counters } = firewall?.context ?? {};
   const entriesMax = groups[0]?.room.entriesMax ?? Number.POSITIVE_INFINITY;
-  const { reconciler } = groups.find((it) => it.reconciler.progress) ?? groups[0] ?? {};
+  const { resync } = groups.find((it) => it.resync.progress) ?? groups[0] ?? {};
   return {
     entriesInKernel: kernel?.count() ?? null,
     entriesMax: Number.isFinite(entriesMax) ? entriesMax : null,
     queued: groups.reduce((sum, { applier }) => sum + applier.queued, 0),
     failuresByErrno: counters?.kernelFailures ?? {},
     overruns: counters?.overruns ?? 0,
-    reconciling: Boolean(reconciler?.progress),
-    reconcileProgress: reconciler?.progress ? { ...reconciler.progress } : null,
-    lastReconcile: reconciler?.last ?? null,
+    reconciling: Boolean(resync?.progress),
+    reconcileProgress: resync?.progress ? { ...resync.progress } : null,
+    lastReconcile: resync?.last ?? null,
     tableDifference: digestWatch.difference,
   };
 }

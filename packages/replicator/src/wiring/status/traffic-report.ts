@@ -33,7 +33,7 @@ export function trafficReportOf(firewall: Firewall): TrafficReport {
 }
 
 function pathProblems({ groups, options }: Firewall): Problem[] {
-  const failures = distinct(groups.flatMap(({ reach }) => reach?.failures ?? []));
+  const failures = distinct(groups.flatMap(({ pathChecks }) => pathChecks?.failures ?? []));
   // An interface that fails takes its routes along.
   const dead = failures.filter((it) => it.subject === 'interface');
   return failures
@@ -44,7 +44,7 @@ function pathProblems({ groups, options }: Firewall): Problem[] {
 
 /** A standby gives the same failure as its not-ready reason. */
 function moveProblems({ context, groups, options: { node } }: Firewall): Problem[] {
-  const failure = context.moveBars?.failure;
+  const failure = context.moveBlockers?.failure;
   if (!failure || !groups.some(({ activity }) => activity.mastering)) return [];
   const text = `${node} has the traffic, although the last move to it has failed. ${failure}`;
   return [problem('move-failed', node, text)];

@@ -31,8 +31,9 @@ function trackValue({ state, facts, time }: Turn): TrackValue {
  */
 function isLastResort(turn: Turn): boolean {
   const { options, state, facts, time } = turn;
-  const isBarred = state.failure !== null || state.shunsTraffic || facts.missingHooks !== null;
-  if (isBarred || !options.writesKernel) return false;
+  const isDisqualified =
+    state.failure !== null || state.shunsTraffic || facts.missingHooks !== null;
+  if (isDisqualified || !options.writesKernel) return false;
   if (epochOf(state.role) > 0) return true;
   if (!state.hasQuorum || !turn.group.released) return false;
   return time.hasPassed(state.vacantSinceMs + (mustWait(turn) ? 2 * options.activity.leaveMs : 0));

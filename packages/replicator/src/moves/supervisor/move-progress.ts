@@ -1,8 +1,8 @@
 import { until } from '../../base/tasks.ts';
 import { activeOf } from '../../cluster/role/state.ts';
 import type { MovingNode } from '../moving-node.ts';
-import type { MovePlan } from './guard-topic.ts';
 import type { MoveState, WatchedMove } from './session-watch.ts';
+import type { MovePlan } from './supervisor-topic.ts';
 
 /** VRRP has moved the VIPs by then, even with a long advertisement interval. */
 export const pendingMs = 30_000;

@@ -68,12 +68,12 @@ function stateText(state: InterfaceFinding['state'], names: string, scene: Drill
       return `The sessions on ${names} stalled on ${target}, and resumed on ${origin}. Check the switch port, the VLAN and the routes of ${target}, and that the neighbors accept gratuitous ARP.`;
     case 'stopped':
       return `The sessions on ${names} stopped when they moved to ${target}, although their hosts work. Check the switch port, the VLAN and the routes of ${target}.`;
-    case 'stray':
-      return `A neighbor on ${names} kept sending to ${origin}, so a crash of ${origin} would break its sessions. ${strayAdvice(scene)}`;
+    case 'misdirected':
+      return `A neighbor on ${names} kept sending to ${origin}, so a crash of ${origin} would break its sessions. ${misdirectedAdvice(scene)}`;
   }
 }
 
-function strayAdvice({ mover, target }: DrillScene): string {
+function misdirectedAdvice({ mover, target }: DrillScene): string {
   if (mover === 'hook') return `Check that the failover hook moves this network to ${target}.`;
   const arp = `If it ignores gratuitous ARP or neighbor advertisements, use a virtual MAC (use_vmac in keepalived.conf).`;
   if (mover === 'routes')

@@ -1,15 +1,15 @@
 import { never } from '../../cluster/role/deadlines.ts';
 import { activeOf } from '../../cluster/role/state.ts';
-import type { MoveBars } from '../move-bars.ts';
+import type { MoveBlockers } from '../move-blockers.ts';
 import type { MovedGroup, MovingNode } from '../moving-node.ts';
-import { beginMove, endMove, type MovePlan } from './guard-topic.ts';
 import { beginMs, isReachable, type PlannedMoves } from './planned-moves.ts';
+import { beginMove, endMove, type MovePlan } from './supervisor-topic.ts';
 
 export interface FailbacksDependencies {
-  readonly bars: MoveBars;
+  readonly blockers: MoveBlockers;
   readonly moves: Pick<PlannedMoves, 'differenceOf'>;
   /** This firewall is judging a move that it has begun as the carrier. */
-  readonly isGuarding: () => boolean;
+  readonly isSupervising: () => boolean;
 }
 
 /** Large rulesets and sets can take a minute to list. */
@@ -30,14 +30,14 @@ export class Failbacks {
 
   /** Call it regularly. */
   check(): void {
-    const { bars, isGuarding } = this.#dependencies;
-    bars.check();
+    const { blockers, isSupervising } = this.#dependencies;
+    blockers.check();
     for (const group of this.#node.parts.firewall?.groups ?? []) {
       const { name, state } = group;
       if (!isCandidate(group)) {
-        bars.allowFailback(name, null);
+        blockers.allowFailback(name, null);
         this.#reported.delete(name);
-      } else if (state.awaitsGuard && !this.#preparing.has(name) && !isGuarding()) {
+      } else if (state.awaitsSupervisor && !this.#preparing.has(name) && !isSupervising()) {
         this.#preparing.add(name);
         void this.#prepare(group).finally(() => this.#preparing.delete(name));
       }
@@ -66,7 +66,7 @@ export class Failbacks {
       if ((await this.#isWorse(group, origin)) || !isCandidate(group))
         return void (await parts.calls.ask(origin, endMove, { id, isCancelled: true }));
     }
-    this.#dependencies.bars.allowFailback(group.name, epoch);
+    this.#dependencies.blockers.allowFailback(group.name, epoch);
     group.dispatch({ kind: 'poll' });
   }
 

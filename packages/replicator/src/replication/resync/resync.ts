@@ -22,7 +22,7 @@ import { Spreading } from './spreading.ts';
 import { StandbyScan } from './standby-scan.ts';
 import { UnansweredFlows } from './unanswered-flows.ts';
 
-export interface ReconcileResult extends ResyncCounts {
+export interface ResyncResult extends ResyncCounts {
   readonly truth: Truth;
   /** Whether the next round has something to mend already. */
   readonly isUnfinished: boolean;
@@ -80,7 +80,7 @@ const touchedMax = 1_000_000;
 const countPollMs = 700;
 
 /** Compares kernel and table, one round after the other. */
-export class Reconciler {
+export class Resync {
   /** How often events were lost. The start counts. */
   losses = 1;
   /** As in `GroupSettings`. Until a resync has ended, the kernel may have flows that nothing else knows. */
@@ -88,7 +88,7 @@ export class Reconciler {
   wasMaster = false;
   /** A scan has shown which rows the kernel has. `stale`: their flags were forgotten since it began. */
   flags: 'stale' | 'scanning' | 'current' = 'stale';
-  last: ReconcileResult | null = null;
+  last: ResyncResult | null = null;
   /** As in the `Scan` of the last resync. */
   hasCopiesLeft = false;
   /** Of the running scan, until its repairs are done. */
@@ -103,7 +103,7 @@ export class Reconciler {
   readonly #unanswered = new UnansweredFlows();
   readonly #touched = new KeyMemory(touchedMax);
   /** Rounds that wait for the one that runs, at most one of each purpose. */
-  readonly #waiting = new Map<Purpose, Promise<ReconcileResult | null>>();
+  readonly #waiting = new Map<Purpose, Promise<ResyncResult | null>>();
   /** The next round is only wanted by the schedule, so it may take its time. */
   #isPeriodic = false;
   /** Those that no round has ended. */
@@ -117,8 +117,8 @@ export class Reconciler {
 
   constructor(context: Context) {
     this.#context = context;
-    this.#deadlines = new DeadlineMemory(context.options.reconciler.deadlinesRemembered);
-    this.#closedDeadlines = new DeadlineMemory(context.options.reconciler.deadlinesRemembered);
+    this.#deadlines = new DeadlineMemory(context.options.resync.deadlinesRemembered);
+    this.#closedDeadlines = new DeadlineMemory(context.options.resync.deadlinesRemembered);
     this.pace = new FullPace(context);
   }
 
@@ -175,7 +175,7 @@ export class Reconciler {
    *
    * @returns what it found, or null if neither side may be repaired now.
    */
-  run(reason: string, purpose: Purpose, isPeriodic = false): Promise<ReconcileResult | null> {
+  run(reason: string, purpose: Purpose, isPeriodic = false): Promise<ResyncResult | null> {
     this.#isPeriodic = isPeriodic && this.#waiting.size === 0;
     const waiting = this.#waiting.get(purpose);
     if (waiting !== undefined) return waiting;
@@ -189,7 +189,7 @@ export class Reconciler {
     return round;
   }
 
-  async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ReconcileResult> {
+  async #round(reason: string, truth: Truth, purpose: Purpose): Promise<ResyncResult> {
     const { clock, kernel, applier, room, dataThread, observe, publish, dispatch } = this.#context;
     const { capture, proxySockets } = this.#context;
     const [startMs, losses, refused] = [clock.nowMs(), this.losses, room.refused];
@@ -267,7 +267,7 @@ export class Reconciler {
 
   #makeScan(truth: Truth, purpose: Purpose, isOver: () => boolean, { rest }: Spreading): Scan {
     const { clock, applier, capture, forwarders, options, isForwarding } = this.#context;
-    const slice = new TimeSlice(options.reconciler.sliceMs, clock, rest);
+    const slice = new TimeSlice(options.resync.sliceMs, clock, rest);
     const isShared = capture.running ? forwarders.isShared : isForwarding();
     const shared = {
       ...this.#context,

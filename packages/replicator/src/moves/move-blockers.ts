@@ -5,8 +5,8 @@ const retryMs = 600_000;
 /** VRRP has carried out a failback by `max`. The other members have received a report within `notice`. */
 const failbackMs = { max: 20_000, notice: 1_000 } as const;
 
-/** What keeps automatic moves away from this firewall. The role machine reads it, and the guard of moves sets it. */
-export class MoveBars {
+/** What keeps automatic moves away from this firewall. The role machine reads it, and the supervisor of moves sets it. */
+export class MoveBlockers {
   /** Why the last move to this firewall has failed. Until that is cleared, the firewall is not ready as a standby. */
   failure: string | null = null;
   /** Called when this MASTER begins to give a traffic group away for a failed path. */
@@ -35,7 +35,7 @@ export class MoveBars {
   }
 
   /** An operator wants to try again, or the traffic has flowed here. */
-  forgive(): void {
+  clearFailure(): void {
     this.failure = null;
   }
 

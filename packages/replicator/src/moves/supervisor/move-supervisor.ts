@@ -3,6 +3,8 @@ import { until } from '../../base/tasks.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
 import type { MovingNode } from '../moving-node.ts';
 import type { Switchover } from '../switchover.ts';
+import { MoveProgress } from './move-progress.ts';
+import type { TrafficWatch, WatchedMove } from './session-watch.ts';
 import {
   awaitFailback,
   beginMove,
@@ -11,11 +13,9 @@ import {
   type MoveOutcome,
   type MovePlan,
   moveFailure,
-} from './guard-topic.ts';
-import { MoveProgress } from './move-progress.ts';
-import type { TrafficWatch, WatchedMove } from './session-watch.ts';
+} from './supervisor-topic.ts';
 
-export interface MoveGuardDependencies {
+export interface MoveSupervisorDependencies {
   readonly switchover: Pick<Switchover, 'runWhenReady'>;
   /** Absent where no kernel counts packets. */
   readonly watchTraffic?: ((move: WatchedMove) => Promise<TrafficWatch>) | undefined;
@@ -29,7 +29,7 @@ export interface OwnReturn {
   run(): Promise<void>;
 }
 
-export interface GuardedMove {
+export interface SupervisedMove {
   /** Never rejects. */
   readonly outcome: Promise<MoveOutcome>;
   /** The move has failed, or has not begun. */
@@ -40,14 +40,14 @@ export interface GuardedMove {
 export const endMs = 200_000;
 
 /** On the firewall that carries the traffic: judges each planned move by real traffic, and undoes a bad one (ADR 6). */
-export class MoveGuard {
+export class MoveSupervisor {
   readonly #node: MovingNode;
-  readonly #dependencies: MoveGuardDependencies;
+  readonly #dependencies: MoveSupervisorDependencies;
   /** The move that is being sampled or judged. */
   #current: MovePlan | null = null;
-  #last: (GuardedMove & { readonly id: string }) | null = null;
+  #last: (SupervisedMove & { readonly id: string }) | null = null;
 
-  constructor(node: MovingNode, dependencies: MoveGuardDependencies) {
+  constructor(node: MovingNode, dependencies: MoveSupervisorDependencies) {
     this.#node = node;
     this.#dependencies = dependencies;
     node.parts.calls.serve(beginMove, async (plan) => {
@@ -77,7 +77,7 @@ export class MoveGuard {
    *
    * @throws {RefusalError} If another move is being judged.
    */
-  async begin(plan: MovePlan, ownReturn?: OwnReturn): Promise<GuardedMove> {
+  async begin(plan: MovePlan, ownReturn?: OwnReturn): Promise<SupervisedMove> {
     if (this.isBusy) throw busyError();
     this.#current = plan;
     const progress = new MoveProgress(this.#node, plan);

@@ -5,7 +5,7 @@ import { Alarm, nextBeatMs } from '../../base/tasks.ts';
 import type { PeerMessage } from '../../cluster/calls/messages.ts';
 import type { NodeContext } from '../../cluster/log/node-context.ts';
 import { never } from '../../cluster/role/deadlines.ts';
-import { activeOf, type ReachFacts } from '../../cluster/role/state.ts';
+import { activeOf, type PathFacts } from '../../cluster/role/state.ts';
 import { ActiveSide } from './active-side.ts';
 import {
   type Compared,
@@ -29,16 +29,11 @@ import { type LinkTargets, noTargets, targetsOf, withOwnGateways } from './link-
 import type { LinkWatch } from './link-watch.ts';
 import { MasterFault } from './master-fault.ts';
 import { Memo } from './memo.ts';
-import {
-  decodeReachMessage,
-  type PlannedLink,
-  type ReachMessage,
-  type Summary,
-} from './messages.ts';
+import { decodePathMessage, type PathMessage, type PlannedLink, type Summary } from './messages.ts';
 import { NeighborChecks, type NeighborChecksDependencies } from './neighbor-checks.ts';
 import type { Network, TakeoverAdditions } from './network.ts';
 import { beatMs, replyMs, retryMs, roundMs } from './pace.ts';
-import { ReachPeers } from './reach-peers.ts';
+import { PathPeers } from './path-peers.ts';
 import { StandbyRoutes } from './standby-routes.ts';
 import { Takeovers, type TakeoversDependencies } from './takeovers.ts';
 import { TrafficEvidence } from './traffic-evidence.ts';
@@ -46,7 +41,7 @@ import { TrafficEvidence } from './traffic-evidence.ts';
 /** How long a standby waits for the paths of an active node. One that sends nothing at all has the checks off. */
 const awaitMs = { silent: 1_000, otherwise: 10_000 } as const;
 
-export interface ReachDependencies
+export interface PathChecksDependencies
   extends NodeContext,
     NeighborChecksDependencies,
     Omit<TakeoversDependencies, 'onError'> {
@@ -63,17 +58,17 @@ export interface ReachDependencies
 }
 
 /** Checks whether this firewall can forward one traffic group, by comparing its neighbors and routes with those of the others (ADR 22). */
-export class Reach {
+export class PathChecks {
   /** For the role machine. */
-  facts: ReachFacts = { isPending: true, failure: null, successors: [], versusActive: 'unknown' };
+  facts: PathFacts = { isPending: true, failure: null, successors: [], versusActive: 'unknown' };
   failures: readonly Compared[] = [];
   readonly masterFault: MasterFault = new MasterFault();
   readonly traffic: TrafficEvidence;
   readonly #node: string;
   readonly #group: string;
-  readonly #dependencies: ReachDependencies;
+  readonly #dependencies: PathChecksDependencies;
   readonly #alarm: Alarm;
-  readonly #peers: ReachPeers;
+  readonly #peers: PathPeers;
   readonly #neighbors: NeighborChecks;
   readonly #takeovers: Takeovers;
   readonly #memos = {
@@ -101,12 +96,12 @@ export class Reach {
   #isRunning = false;
   #lastError = '';
 
-  constructor(node: string, group: string, dependencies: ReachDependencies) {
+  constructor(node: string, group: string, dependencies: PathChecksDependencies) {
     this.#node = node;
     this.#group = group;
     this.#dependencies = dependencies;
     this.#alarm = new Alarm(dependencies.clock, () => this.#run());
-    this.#peers = new ReachPeers(node, group, dependencies);
+    this.#peers = new PathPeers(node, group, dependencies);
     this.#neighbors = new NeighborChecks(dependencies);
     this.#takeovers = new Takeovers({ ...dependencies, onError: (it) => this.#onError(it) });
     this.#standbyRoutes = new StandbyRoutes(dependencies.network);
@@ -150,7 +145,7 @@ export class Reach {
     this.#isRunning = true;
     this.#vrrpSinceMs = clock.nowMs();
     activity.onChange(() => {
-      this.#guarded((nowMs) => this.#followRole(nowMs));
+      this.#catchingErrors((nowMs) => this.#followRole(nowMs));
       if (activity.mastering === wasMaster) return;
       wasMaster = activity.mastering;
       this.#vrrpSinceMs = clock.nowMs();
@@ -184,18 +179,18 @@ export class Reach {
   }
 
   onMessage({ node, operations }: PeerMessage): void {
-    const message = this.#dependencies.state.member(node) ? decodeReachMessage(operations) : null;
-    if (message !== null) this.#guarded((nowMs) => this.#receive(node, message, nowMs));
+    const message = this.#dependencies.state.member(node) ? decodePathMessage(operations) : null;
+    if (message !== null) this.#catchingErrors((nowMs) => this.#receive(node, message, nowMs));
   }
 
   #run(): void {
-    this.#guarded((nowMs) => {
+    this.#catchingErrors((nowMs) => {
       this.#alarm.set(nextBeatMs(nowMs, roundMs));
       this.#advance(nowMs);
     });
   }
 
-  #guarded(work: (nowMs: number) => void): void {
+  #catchingErrors(work: (nowMs: number) => void): void {
     try {
       // A timer may ring a little early.
       if (this.#isRunning) work(this.#dependencies.clock.nowMs() + 1);
@@ -216,7 +211,7 @@ export class Reach {
     this.#setFacts({ isPending: false, failure: null, successors: [], versusActive: 'no-worse' });
   }
 
-  #receive(peer: string, message: ReachMessage, nowMs: number): void {
+  #receive(peer: string, message: PathMessage, nowMs: number): void {
     switch (message.kind) {
       case 'state': {
         const before = this.#peers.all.get(peer);
@@ -231,8 +226,8 @@ export class Reach {
       }
       case 'doubts': {
         if (!this.#peers.known.includes(peer)) break;
-        const doubts = withOwnGateways(message.doubts, this.#standbyRoutes.ownGateways);
-        this.#neighbors.onDoubts(peer, doubts, this.#layout, nowMs);
+        const requests = withOwnGateways(message.doubts, this.#standbyRoutes.ownGateways);
+        this.#neighbors.onRequests(peer, requests, this.#layout, nowMs);
         this.#alarm.set(this.#neighbors.dueAtMs(nowMs));
         break;
       }
@@ -252,7 +247,7 @@ export class Reach {
 
   #compare(
     active: string,
-    { paths, isWhole }: Extract<ReachMessage, { kind: 'paths' }>,
+    { paths, isWhole }: Extract<PathMessage, { kind: 'paths' }>,
     nowMs: number,
   ): void {
     const layout = this.#layout;
@@ -316,9 +311,9 @@ export class Reach {
     const paths = this.#activeSide?.advance(layout, isWhole, nowMs) ?? null;
     this.#followPlan(layout, nowMs);
     this.traffic.followTraffic(layout, nowMs);
-    const { doubts, evidence } = this.#neighbors.advance(nowMs);
+    const { requests, evidence } = this.#neighbors.advance(nowMs);
     this.#conclude(layout, nowMs);
-    if (doubts.length > 0) peers.send(peers.all.keys(), { kind: 'doubts', doubts });
+    if (requests.length > 0) peers.send(peers.all.keys(), { kind: 'doubts', doubts: requests });
     for (const [peer, it] of evidence) peers.send([peer], { kind: 'evidence', evidence: it });
     if (paths !== null && (isWhole || paths.length > 0)) {
       peers.send(peers.all.keys(), { kind: 'paths', paths, isWhole });
@@ -468,7 +463,7 @@ export class Reach {
     });
   }
 
-  #setFacts(facts: ReachFacts): void {
+  #setFacts(facts: PathFacts): void {
     if (isDeepStrictEqual(facts, this.facts)) return;
     this.facts = facts;
     this.#dependencies.wake();

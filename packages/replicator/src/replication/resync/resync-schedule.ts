@@ -1,6 +1,6 @@
 import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
-import type { Purpose, Reconciler } from './reconciler.ts';
+import type { Purpose, Resync } from './resync.ts';
 import { mayDeleteCopies } from './standby-scan.ts';
 
 interface Context
@@ -19,7 +19,7 @@ interface Context
     | 'state'
   > {
   readonly applier: Applier;
-  readonly reconciler: Reconciler;
+  readonly resync: Resync;
 }
 
 /** The active node's interval is a third of the shortest timeout. */
@@ -34,7 +34,7 @@ const roomIntervalMs = 1_000;
 const pauseMsMin = 50;
 
 /** When kernel and table are compared: at every event that may have parted them, and at a pace in the background. */
-export class ReconcileSchedule {
+export class ResyncSchedule {
   readonly #context: Context;
   #lastMs = 0;
   /** Since when the node is MASTER and not active; null while it is not. Infinite once the extended timeouts are ended. */
@@ -50,10 +50,10 @@ export class ReconcileSchedule {
   /** A round is due now; nobody waits for it. */
   request(reason: string, purpose: Purpose = 'repair', isPeriodic = false): void {
     if (this.#stopped) return;
-    const { reconciler, clock, logger } = this.#context;
+    const { resync, clock, logger } = this.#context;
     this.#lastMs = clock.nowMs();
     this.#due = null;
-    void reconciler
+    void resync
       .run(reason, purpose, isPeriodic)
       .catch((error) => logger.error({ err: error, reason }, 'A resync failed'));
   }
@@ -65,15 +65,15 @@ export class ReconcileSchedule {
 
   /** Starts a round in the background if its time has come. */
   check(isMaster: boolean): void {
-    const { reconciler, room, clock } = this.#context;
+    const { resync, room, clock } = this.#context;
     this.#endExtensions(isMaster);
-    if (reconciler.progress !== null) return;
-    const sinceMs = clock.nowMs() - Math.max(this.#lastMs, reconciler.endedAtMs);
+    if (resync.progress !== null) return;
+    const sinceMs = clock.nowMs() - Math.max(this.#lastMs, resync.endedAtMs);
     if (this.#isBackgroundDue(sinceMs)) {
       const isPeriodic = this.#due === null;
       this.request(
         'background',
-        isPeriodic && !reconciler.needsDump ? 'partial' : 'repair',
+        isPeriodic && !resync.needsDump ? 'partial' : 'repair',
         isPeriodic,
       );
     } else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
@@ -83,22 +83,22 @@ export class ReconcileSchedule {
   }
 
   get #isCleaningDue(): boolean {
-    const { reconciler, mayClean } = this.#context;
-    if (!reconciler.last?.isUnclean) return false;
-    return mayClean() || (reconciler.hasCopiesLeft && mayDeleteCopies(this.#context));
+    const { resync, mayClean } = this.#context;
+    if (!resync.last?.isUnclean) return false;
+    return mayClean() || (resync.hasCopiesLeft && mayDeleteCopies(this.#context));
   }
 
   /** A kernel that sees the packets needs no extended timeouts, whichever node owns the epoch. */
   #endExtensions(isMaster: boolean): void {
-    const { applier, clock, reconciler, logger, options } = this.#context;
+    const { applier, clock, resync, logger, options } = this.#context;
     if (!isMaster || applier.mode !== 'addOnly') {
       this.#forwardingSinceMs = null;
       return;
     }
     this.#forwardingSinceMs ??= clock.nowMs();
-    if (clock.nowMs() - this.#forwardingSinceMs < options.reconciler.rearmAfterMasterMs) return;
+    if (clock.nowMs() - this.#forwardingSinceMs < options.resync.rearmAfterMasterMs) return;
     this.#forwardingSinceMs = Number.POSITIVE_INFINITY;
-    reconciler.run('master without an activation', 'endExtensions').catch((error) => {
+    resync.run('master without an activation', 'endExtensions').catch((error) => {
       logger.error({ err: error }, 'Could not reset the extended timeouts; trying again');
       this.#forwardingSinceMs &&= clock.nowMs();
     });
@@ -106,9 +106,9 @@ export class ReconcileSchedule {
 
   /** The active node has to see a timeout renewed before it runs out elsewhere. Without such flows it resyncs as rarely as a standby. */
   #isBackgroundDue(sinceMs: number): boolean {
-    const { intervalMs, activeIntervalMs, unfinishedIntervalMs } = this.#context.options.reconciler;
-    const { applier, reconciler, hasGap, isForwarding } = this.#context;
-    const { last } = reconciler;
+    const { intervalMs, activeIntervalMs, unfinishedIntervalMs } = this.#context.options.resync;
+    const { applier, resync, hasGap, isForwarding } = this.#context;
+    const { last } = resync;
     if (last?.isUnfinished || hasGap()) {
       return sinceMs >= Math.max(unfinishedIntervalMs, last?.durationMs ?? 0);
     }
@@ -122,13 +122,13 @@ export class ReconcileSchedule {
     if (applier.mode !== 'active')
       return sinceMs >= intervalMs || ((!isPaused || sinceMs >= reportMs) && isForwarding());
     if (isPaused) return false;
-    return (sinceMs >= intervalMs && reconciler.needsDump) || !reconciler.isAtRest;
+    return (sinceMs >= intervalMs && resync.needsDump) || !resync.isAtRest;
   }
 
   /** So many times as long as the round before that the rounds take little of the CPU, but no longer than in the background. */
   get #pauseMs(): number {
-    const { intervalMs, pausePerRound } = this.#context.options.reconciler;
-    const { last } = this.#context.reconciler;
+    const { intervalMs, pausePerRound } = this.#context.options.resync;
+    const { last } = this.#context.resync;
     return Math.min(intervalMs, Math.max(pauseMsMin, pausePerRound * (last?.durationMs ?? 0)));
   }
 

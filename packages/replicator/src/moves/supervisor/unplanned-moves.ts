@@ -1,14 +1,14 @@
 import { listText } from '../../base/wording.ts';
 import { activeOf } from '../../cluster/role/state.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
-import type { MoveBars } from '../move-bars.ts';
+import type { MoveBlockers } from '../move-blockers.ts';
 import type { MovedGroup, MovingNode } from '../moving-node.ts';
-import { expectMove } from './guard-topic.ts';
 import { sparseMs } from './judgement.ts';
 import { pendingMs } from './move-progress.ts';
+import { expectMove } from './supervisor-topic.ts';
 
 type Result = Pick<DrillTraffic, 'result' | 'message'>;
-type PathChecks = NonNullable<MovedGroup['reach']>;
+type GroupPaths = NonNullable<MovedGroup['pathChecks']>;
 
 interface Arrival {
   readonly origin: string;
@@ -23,15 +23,15 @@ interface Arrival {
  */
 export class UnplannedMoves {
   readonly #node: MovingNode;
-  readonly #bars: MoveBars | undefined;
+  readonly #blockers: MoveBlockers | undefined;
   /** By traffic group: until when a move is one that its origin judges. */
   readonly #expected = new Map<string, number>();
   readonly #arrivals = new Map<string, Arrival>();
   /** By traffic group: the active node, as of the last check at which this firewall was a standby. */
   readonly #origins = new Map<string, string>();
 
-  constructor(node: MovingNode, bars: MoveBars | undefined) {
-    this.#bars = bars;
+  constructor(node: MovingNode, blockers: MoveBlockers | undefined) {
+    this.#blockers = blockers;
     this.#node = node;
     node.parts.calls.serve(expectMove, ({ groups, isExpected }) => {
       const untilMs = isExpected ? node.dependencies.clock.nowMs() + pendingMs : 0;
@@ -44,9 +44,9 @@ export class UnplannedMoves {
   /** Call it regularly. */
   check(): void {
     for (const group of this.#node.parts.firewall?.groups ?? []) {
-      if (!group.reach) continue;
+      if (!group.pathChecks) continue;
       this.#noteArrival(group);
-      this.#conclude(group, group.reach);
+      this.#conclude(group, group.pathChecks);
     }
   }
 
@@ -61,26 +61,29 @@ export class UnplannedMoves {
     const atMs = dependencies.clock.nowMs();
     const isExpected = atMs < (this.#expected.get(name) ?? 0);
     if (!isExpected)
-      this.#arrivals.set(name, { origin, atMs, failure: this.#bars?.failure ?? null });
+      this.#arrivals.set(name, { origin, atMs, failure: this.#blockers?.failure ?? null });
     this.#origins.delete(name);
     this.#expected.delete(name);
   }
 
-  #conclude({ name, activity }: MovedGroup, reach: PathChecks): void {
+  #conclude({ name, activity }: MovedGroup, pathChecks: GroupPaths): void {
     const { options, dependencies, events } = this.#node;
     const arrival = this.#arrivals.get(name);
     if (arrival === undefined) return;
-    const isEarly = dependencies.clock.nowMs() < arrival.atMs + sparseMs || reach.isArriving;
-    const { answered, silent } = reach.traffic.watchAnswers();
+    const isEarly = dependencies.clock.nowMs() < arrival.atMs + sparseMs || pathChecks.isArriving;
+    const { answered, silent } = pathChecks.traffic.watchAnswers();
     const isComplete = answered.length > 0 && silent.length === 0;
     if (activity.mastering && isEarly && !isComplete) return;
-    reach.traffic.endWatch();
+    pathChecks.traffic.endWatch();
     this.#arrivals.delete(name);
-    const failure = reach.statusOf(options.node)?.findings.find(({ state }) => state === 'fails');
+    const failure = pathChecks
+      .statusOf(options.node)
+      ?.findings.find(({ state }) => state === 'fails');
     const result: Result = failure
       ? { result: 'failed', message: `${failure.message}.` }
       : resultOf(answered, silent);
-    if (result.result === 'passed' && this.#bars?.failure === arrival.failure) this.#bars.forgive();
+    if (result.result === 'passed' && this.#blockers?.failure === arrival.failure)
+      this.#blockers.clearFailure();
     events.noteAction({
       kind: 'move',
       atMs: Date.now(),

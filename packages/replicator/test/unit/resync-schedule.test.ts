@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { reconcilerDefaults } from '../../src/base/options.ts';
+import { resyncDefaults } from '../../src/base/options.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf } from '../support/flows.ts';
 
-const { activeIntervalMs, intervalMs } = reconcilerDefaults;
+const { activeIntervalMs, intervalMs } = resyncDefaults;
 
 async function activeNode(flow = flowOf({ protocol: 17 })) {
   const cluster = await activeCluster();

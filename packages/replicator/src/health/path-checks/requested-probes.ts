@@ -1,16 +1,16 @@
 import type { Layout } from './layout.ts';
 import type { LinkWatch } from './link-watch.ts';
-import type { Doubt, Evidence } from './messages.ts';
+import type { Evidence, ProbeRequest } from './messages.ts';
 import type { Probe } from './network.ts';
 import { missMs, silentPeerMs } from './pace.ts';
 
 /** Further doubts of other firewalls get no answer. */
-const errandsMax = 8_192;
+const requestsMax = 8_192;
 /** The answer has to arrive before the other firewall ends its round. A later reply counts for the next one. */
 const answerMs = missMs / 2;
 
 /** One silence of another firewall. */
-interface Errand {
+interface RequestedProbe {
   readonly peer: string;
   readonly id: string;
   readonly link: string;
@@ -26,9 +26,9 @@ interface Errand {
 }
 
 /** Answers the doubts of the other firewalls, by probing the same neighbors in the same rounds. */
-export class Errands {
+export class RequestedProbes {
   /** By firewall and doubt. */
-  readonly #all = new Map<string, Errand>();
+  readonly #all = new Map<string, RequestedProbe>();
 
   get dueAtMs(): number {
     let dueAtMs = Number.POSITIVE_INFINITY;
@@ -38,30 +38,30 @@ export class Errands {
   }
 
   /** @param send returns false if the budget is spent */
-  onDoubt(
+  onRequest(
     peer: string,
-    doubt: Doubt,
+    request: ProbeRequest,
     { layout, send }: { readonly layout: Layout; readonly send: (probe: Probe) => boolean },
     nowMs: number,
   ): void {
-    const { id, round, neighbors } = doubt;
+    const { id, round, neighbors } = request;
     const key = `${peer} ${id}`;
-    const link = layout.counterpartOf(doubt.link);
+    const link = layout.counterpartOf(request.link);
     const before = this.#all.get(key);
-    if (before === undefined && this.#all.size >= errandsMax) return;
-    const errand =
-      before?.round === round - 1 ? before : newErrand(peer, id, link?.name ?? '', nowMs);
+    if (before === undefined && this.#all.size >= requestsMax) return;
+    const task =
+      before?.round === round - 1 ? before : newRequestedProbe(peer, id, link?.name ?? '', nowMs);
     const address = neighbors[round % neighbors.length]!;
     const source = link && !link.macs.has(address) ? layout.sourceFor(link, address) : undefined;
-    errand.neighbors.add(address);
-    errand.round = round;
-    errand.askedAtMs = nowMs;
-    errand.part = 'listens';
+    task.neighbors.add(address);
+    task.round = round;
+    task.askedAtMs = nowMs;
+    task.part = 'listens';
     if (source !== undefined) {
-      const probe = { link: errand.link, address, source: source.address, mac: null };
-      errand.part = send({ ...probe, isForAll: false }) ? 'probes' : 'waits';
+      const probe = { link: task.link, address, source: source.address, mac: null };
+      task.part = send({ ...probe, isForAll: false }) ? 'probes' : 'waits';
     }
-    this.#all.set(key, errand);
+    this.#all.set(key, task);
   }
 
   onReply(link: string, address: string): void {
@@ -72,31 +72,35 @@ export class Errands {
   /** @returns the answers that are due, by firewall */
   advance(links: ReadonlyMap<string, LinkWatch>, nowMs: number): Map<string, Evidence[]> {
     const answers = new Map<string, Evidence[]>();
-    for (const [key, errand] of this.#all) {
-      if (nowMs - errand.askedAtMs >= silentPeerMs) this.#all.delete(key);
-      if (errand.part === null || nowMs < errand.askedAtMs + answerMs) continue;
-      const evidence = evidenceOf(errand, links.get(errand.link), nowMs);
-      if (evidence) answers.set(errand.peer, [...(answers.get(errand.peer) ?? []), evidence]);
-      errand.part = null;
-      errand.hasReply = false;
-      errand.answeredAtMs = nowMs;
+    for (const [key, task] of this.#all) {
+      if (nowMs - task.askedAtMs >= silentPeerMs) this.#all.delete(key);
+      if (task.part === null || nowMs < task.askedAtMs + answerMs) continue;
+      const evidence = evidenceOf(task, links.get(task.link), nowMs);
+      if (evidence) answers.set(task.peer, [...(answers.get(task.peer) ?? []), evidence]);
+      task.part = null;
+      task.hasReply = false;
+      task.answeredAtMs = nowMs;
     }
     return answers;
   }
 }
 
-function newErrand(peer: string, id: string, link: string, nowMs: number): Errand {
+function newRequestedProbe(peer: string, id: string, link: string, nowMs: number): RequestedProbe {
   const times = { askedAtMs: nowMs, answeredAtMs: nowMs };
   return { peer, id, link, neighbors: new Set(), round: 0, ...times, part: null, hasReply: false };
 }
 
-function evidenceOf(errand: Errand, watch: LinkWatch | undefined, nowMs: number): Evidence | null {
-  const { id, round, hasReply, part, neighbors } = errand;
+function evidenceOf(
+  task: RequestedProbe,
+  watch: LinkWatch | undefined,
+  nowMs: number,
+): Evidence | null {
+  const { id, round, hasReply, part, neighbors } = task;
   if (part === 'waits' && !hasReply) return null;
   const named = [...neighbors];
   const isOwn = named.some((it) => watch?.link.macs.has(it));
   if (part === 'listens' && !isOwn && watch?.link.isUp && Number.isFinite(watch.overheardAtMs)) {
-    const isJustNow = watch.overheardAtMs >= errand.answeredAtMs;
+    const isJustNow = watch.overheardAtMs >= task.answeredAtMs;
     const overheardAgoMs = isJustNow ? 0 : Math.ceil(nowMs - watch.overheardAtMs);
     return { id, round, hasReply: false, overheardAgoMs };
   }

@@ -76,7 +76,7 @@ export class WatchedSession {
   }
 
   /** The last round in which this side still sent through the origin; 0 if it has changed to the target. */
-  lastStray(side: Side): number {
+  lastMisdirected(side: Side): number {
     // Clients that use the origin's own address as their gateway are not meant to move.
     if (this.live.isService) return 0;
     const { last } = this.origin.forwarded[side];
@@ -102,7 +102,7 @@ export class WatchedSession {
   /** In how many rounds the other side has sent again, and no firewall got the answer that is due. 0 if that may be chance. */
   unansweredRounds(side: Side, round: number): number {
     if (this.#isClosed || !this.isOneWay(side) || !(this.live.isTcp || this.#isBusy)) return 0;
-    const answered = Math.max(this.lastStray(side), this.#lastProgress, this.#settledRound);
+    const answered = Math.max(this.lastMisdirected(side), this.#lastProgress, this.#settledRound);
     const overdue = this.target.forwarded[opposite(side)].rounds.filter(
       (it) => it > answered && round - it >= answerRounds,
     );

@@ -2,7 +2,6 @@ import type { FlowFields } from '@raftwall/flow-table';
 import { pause, until } from '../../base/tasks.ts';
 import type { MovingNode } from '../moving-node.ts';
 import { CounterService } from './counter-service.ts';
-import type { MovePlan } from './guard-topic.ts';
 import type { Mover } from './judgement.ts';
 import type { CountingKernel } from './port.ts';
 import { RulesWatch } from './rules-watch.ts';
@@ -15,6 +14,7 @@ import {
   type TrafficWatch,
   type WatchedMove,
 } from './session-watch.ts';
+import type { MovePlan } from './supervisor-topic.ts';
 import { type Undo, untested } from './traffic-report.ts';
 
 export interface TrafficJudgeDependencies {
@@ -39,7 +39,8 @@ export class TrafficJudge {
       ...member.dependencies,
       calls: member.parts.calls,
       kernel,
-      isArriving: () => member.parts.firewall?.groups?.some((it) => it.reach?.isArriving) === true,
+      isArriving: () =>
+        member.parts.firewall?.groups?.some((it) => it.pathChecks?.isArriving) === true,
     });
   }
 
@@ -145,7 +146,7 @@ export class TrafficJudge {
       isHookRunning: () => member.parts.firewall?.hook?.isMoving ?? false,
       pathFailure: () =>
         member.parts.firewall?.groups
-          ?.flatMap(({ reach }) => reach?.statusOf(move.target)?.findings ?? [])
+          ?.flatMap(({ pathChecks }) => pathChecks?.statusOf(move.target)?.findings ?? [])
           .find(({ state }) => state === 'fails')?.message,
       isAlive: (host) => kernel.isAlive(host),
       sleep: (ms) => pause(member.dependencies.clock, ms),

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/cluster/log/command.ts';
-import { beginMove } from '../../src/moves/guard/guard-topic.ts';
-import { MoveBars } from '../../src/moves/move-bars.ts';
+import { MoveBlockers } from '../../src/moves/move-blockers.ts';
+import { beginMove } from '../../src/moves/supervisor/supervisor-topic.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 
@@ -16,20 +16,20 @@ async function guarded({ problems = [], result = 'passed', mustReturn = result =
   const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3']).start();
   cluster.node('fw1').setVrrp('MASTER');
   await cluster.clock.advance(1_000);
-  const [bars, admins, actions, masters] = [{}, {}, [], []];
+  const [blockers, admins, actions, masters] = [{}, {}, [], []];
   const traffic = { result, message: 'Sessions stalled.', interfaces: [] };
   const follow = async (state) => {
     while (state() === 'pending') await new Promise((it) => cluster.clock.setTimer(50, it));
     return mustReturn;
   };
   for (const { id, replicator } of cluster.nodes) {
-    bars[id] = new MoveBars(cluster.clock);
+    blockers[id] = new MoveBlockers(cluster.clock);
     replicator.events.onAction((action) => actions.push({ node: id, ...action }));
     const options = { vrrpMode: 'follow', transferTimeoutMs: 5_000 };
     admins[id] = new Admin(options, replicator, undefined, undefined, {
       problems: () => [],
       contactOf: () => null,
-      moveBars: bars[id],
+      moveBlockers: blockers[id],
       comparison: { problems, compareNow: async () => undefined, hasCompared: () => true },
       watchTraffic: async () => ({ follow, conclude: async () => traffic, close: async () => {} }),
     });
@@ -64,7 +64,7 @@ async function guarded({ problems = [], result = 'passed', mustReturn = result =
     await cluster.node('fw1').replicator.parts.calls.ask('fw1', beginMove, plan);
     cluster.clock.setTimer(3_000, () => makeMaster('fw2'));
   };
-  return { cluster, bars, actions, masters, run, beginFailback };
+  return { cluster, blockers, actions, masters, run, beginFailback };
 }
 
 describe('a planned move', () => {
@@ -94,11 +94,11 @@ describe('a planned move', () => {
     ['a transfer that a third member has asked for', ({ fw3 }) => fw3.transfer('fw2')],
     ['a drain', ({ fw1 }) => fw1.drain()],
   ])('is undone if the traffic fails after %s', async (_, command) => {
-    const { run, masters, bars, actions, cluster } = await guarded({ result: 'failed' });
+    const { run, masters, blockers, actions, cluster } = await guarded({ result: 'failed' });
     expect(await run(command)).toMatch(/has returned to fw1.*Sessions stalled/);
     expect(masters).toEqual(['fw2', 'fw1']);
     expect(cluster.node('fw1').replicator.parts.departure.isDrained).toBe(false);
-    expect(bars.fw2.failure).toBe('Sessions stalled.');
+    expect(blockers.fw2.failure).toBe('Sessions stalled.');
     expect(actions).toMatchObject([{ node: 'fw1', target: 'fw2', isUndone: true }]);
   });
 
@@ -146,27 +146,27 @@ describe('a planned move', () => {
   });
 
   it('is made again if the stopped sessions do not resume on the origin either', async () => {
-    const { run, masters, bars } = await guarded({ result: 'untested', mustReturn: true });
+    const { run, masters, blockers } = await guarded({ result: 'untested', mustReturn: true });
     expect(await run(({ fw1 }) => fw1.transfer('fw2'))).toBeNull();
     expect(masters).toEqual(['fw2', 'fw1', 'fw2']);
-    expect(bars.fw2.failure).toBeNull();
+    expect(blockers.fw2.failure).toBeNull();
   });
 });
 
 it('a change of the rules ends a failure, but only once in ten minutes', () => {
   let nowMs = 0;
-  const bars = new MoveBars({ nowMs: () => nowMs });
+  const blockers = new MoveBlockers({ nowMs: () => nowMs });
   const failureAt = (ms) => {
     nowMs = ms;
-    bars.check();
-    return bars.failure;
+    blockers.check();
+    return blockers.failure;
   };
-  bars.noteChange();
-  bars.noteFailure('first');
+  blockers.noteChange();
+  blockers.noteFailure('first');
   expect(failureAt(3_600_000)).toBe('first');
-  bars.noteChange();
+  blockers.noteChange();
   expect(failureAt(3_601_000)).toBeNull();
-  bars.noteFailure('second');
-  bars.noteChange();
+  blockers.noteFailure('second');
+  blockers.noteChange();
   expect([4_200_000, 4_202_000].map(failureAt)).toEqual(['second', null]);
 });

@@ -21,15 +21,15 @@ export interface InterfaceFinding {
   readonly state: 'continued' | 'quiet' | 'stayed' | (typeof faults)[number];
 }
 
-const faults = ['dropped', 'unanswered', 'stray', 'stalled', 'stopped'] as const;
+const faults = ['dropped', 'unanswered', 'misdirected', 'stalled', 'stopped'] as const;
 
 /** How long sessions may pause after the move, and how long they may go on through the origin. */
-const patience: Readonly<Record<Mover, { pauseMs: number; strayMs: number }>> = {
-  vrrp: { pauseMs: 1_500, strayMs: 2_000 },
-  scripts: { pauseMs: 5_000, strayMs: 35_000 },
-  hook: { pauseMs: 5_000, strayMs: 35_000 },
-  routes: { pauseMs: 5_000, strayMs: 35_000 },
-  free: { pauseMs: 5_000, strayMs: Number.POSITIVE_INFINITY },
+const patience: Readonly<Record<Mover, { pauseMs: number; misdirectedMs: number }>> = {
+  vrrp: { pauseMs: 1_500, misdirectedMs: 2_000 },
+  scripts: { pauseMs: 5_000, misdirectedMs: 35_000 },
+  hook: { pauseMs: 5_000, misdirectedMs: 35_000 },
+  routes: { pauseMs: 5_000, misdirectedMs: 35_000 },
+  free: { pauseMs: 5_000, misdirectedMs: Number.POSITIVE_INFINITY },
 };
 /** The wait for the next packets of sparse sessions. */
 export const sparseMs = 6_000;
@@ -72,7 +72,7 @@ export class Judgement {
   readonly #settledRound: number;
   readonly #aliveHosts: ReadonlySet<string>;
   readonly #interfaces: readonly Interface[];
-  readonly #hasRecentStrays: boolean;
+  readonly #wasMisdirected: boolean;
   readonly #haveAllLasted: boolean;
 
   constructor(sessions: readonly WatchedSession[], inputs: JudgementInputs) {
@@ -87,8 +87,8 @@ export class Judgement {
       finding: this.#findingOf(ends),
       silent: this.#silentOf(ends),
     }));
-    this.#hasRecentStrays = interfaces.flat().some(({ session, side }) => {
-      return session.lastStray(side) > Math.max(settledRound, round - 2 * pauseRounds);
+    this.#wasMisdirected = interfaces.flat().some(({ session, side }) => {
+      return session.lastMisdirected(side) > Math.max(settledRound, round - 2 * pauseRounds);
     });
   }
 
@@ -110,7 +110,7 @@ export class Judgement {
 
   /** No session goes on, neither through the target nor still through the origin. */
   get isTotalLoss(): boolean {
-    return this.findings.every((it) => it.continued === 0 && it.state !== 'stray');
+    return this.findings.every((it) => it.continued === 0 && it.state !== 'misdirected');
   }
 
   get hasFailed(): boolean {
@@ -128,21 +128,21 @@ export class Judgement {
   }
 
   /** The hosts of stopped sessions that send nothing. They may have failed just as the traffic moved. */
-  get doubtedHosts(): Endpoint[] {
+  get suspectHosts(): Endpoint[] {
     const ends = this.#interfaces.flatMap(({ silent }) => [...silent, ...silent.map(farEnd)]);
     return ends.filter((it) => !this.#isAlive(it)).map(hostOf);
   }
 
   /** Some traffic still passed the origin a moment ago. It will either follow the move, or become a fault. */
-  get isWaitingForStrays(): boolean {
-    return this.#hasRecentStrays && this.#mover !== 'free';
+  get awaitsRedirection(): boolean {
+    return this.#wasMisdirected && this.#mover !== 'free';
   }
 
   /** A longer stay on the target would show nothing more. */
   get isComplete(): boolean {
     const { findings } = this;
     if (this.#haveAllLasted) return true;
-    if (this.isWaitingForStrays) return false;
+    if (this.awaitsRedirection) return false;
     const hasContinued = findings.every(({ state }) => state === 'continued');
     const waitMs = hasContinued ? 2 * patience[this.#mover].pauseMs : sparseMs;
     return this.#elapsedMs(this.#round) >= Math.min(waitMs, sparseMs);
@@ -188,10 +188,13 @@ export class Judgement {
       if (ends.some(({ session, side }) => session.isDropped(side, this.#round))) return 'dropped';
       if (this.#unansweredOf(ends).some((it) => this.#isAlive(it))) return 'unanswered';
     }
-    const lastStray = Math.max(...ends.map(({ session, side }) => session.lastStray(side)));
-    if (this.#elapsedMs(lastStray) > patience[this.#mover].strayMs) return 'stray';
+    const lastMisdirected = Math.max(
+      ...ends.map(({ session, side }) => session.lastMisdirected(side)),
+    );
+    if (this.#elapsedMs(lastMisdirected) > patience[this.#mover].misdirectedMs)
+      return 'misdirected';
     if (continued > 0) return 'continued';
-    return lastStray > this.#settledRound + pauseRounds ? 'stayed' : 'quiet';
+    return lastMisdirected > this.#settledRound + pauseRounds ? 'stayed' : 'quiet';
   }
 
   /** Empty if it may be chance. On free paths, the answers may pass a third firewall, and only TCP's acknowledgements show that. */
@@ -214,8 +217,8 @@ export class Judgement {
     const continued = ends.filter(({ session }) => session.hasContinued);
     if (unanswered.length > 0 || continued.some(isTcp)) return unanswered;
     // A datagram may still be lost behind the target. So it is no evidence against TCP's missing acknowledgements.
-    const doubted = continued.length > 0 ? ends.filter(isTcp) : ends;
-    const silent = doubted.filter(({ session }) => session.isSilent(this.#round));
+    const suspects = continued.length > 0 ? ends.filter(isTcp) : ends;
+    const silent = suspects.filter(({ session }) => session.isSilent(this.#round));
     const isCleared = silent.some(({ session, side }) => session.isOneWay(opposite(side)));
     const isSuspect = silent.some(({ session, side }) => session.isOneWay(side));
     return weightOf(silent) > coincidenceMax && (isSuspect || !isCleared) ? silent : [];

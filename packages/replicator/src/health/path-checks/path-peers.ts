@@ -3,27 +3,27 @@ import { nextBeatMs } from '../../base/tasks.ts';
 import { encodePeerMessage, PeerMessageKind } from '../../cluster/calls/messages.ts';
 import { isWitness } from '../../cluster/log/cluster-state.ts';
 import type { NodeContext } from '../../cluster/log/node-context.ts';
-import { encodeReachMessage, type ReachMessage, type Summary } from './messages.ts';
+import { encodePathMessage, type PathMessage, type Summary } from './messages.ts';
 import { retryMs, roundMs, silentPeerMs } from './pace.ts';
 
-type StateMessage = Extract<ReachMessage, { kind: 'state' }>;
+type StateMessage = Extract<PathMessage, { kind: 'state' }>;
 type OwnState = Pick<StateMessage, 'wantsPaths' | 'isSound'> & { readonly summary: Summary };
 
 /** Another firewall, as of its last message. */
-export interface ReachPeer extends Omit<StateMessage, 'kind' | 'wantsPaths'> {
+export interface PathPeer extends Omit<StateMessage, 'kind' | 'wantsPaths'> {
   readonly atMs: number;
   /** When `isSound` last changed. */
   readonly soundSinceMs: number;
 }
 
-export type ReachPeersDependencies = Pick<NodeContext, 'state' | 'consensus' | 'newId'>;
+export type PathPeersDependencies = Pick<NodeContext, 'state' | 'consensus' | 'newId'>;
 
 /** Keeps the other firewalls informed of this one's checks. A summary can be large, so it is sent only until they have it. */
-export class ReachPeers {
+export class PathPeers {
   /** Those that take part in the checks. */
-  readonly all = new Map<string, ReachPeer>();
+  readonly all = new Map<string, PathPeer>();
   readonly #address: { readonly node: string; readonly group: string };
-  readonly #dependencies: ReachPeersDependencies;
+  readonly #dependencies: PathPeersDependencies;
   readonly #runId: string;
   /** By firewall: the last state that it was sent. */
   readonly #sent = new Map<
@@ -33,7 +33,7 @@ export class ReachPeers {
   #summary: Summary | null = null;
   #serial = 0;
 
-  constructor(node: string, group: string, dependencies: ReachPeersDependencies) {
+  constructor(node: string, group: string, dependencies: PathPeersDependencies) {
     this.#address = { node, group };
     this.#dependencies = dependencies;
     this.#runId = dependencies.newId();
@@ -91,11 +91,11 @@ export class ReachPeers {
     }
   }
 
-  send(peers: Iterable<string>, message: ReachMessage): void {
-    const operations = encodeReachMessage(message);
+  send(peers: Iterable<string>, message: PathMessage): void {
+    const operations = encodePathMessage(message);
     const bytes = encodePeerMessage({
       ...this.#address,
-      kind: PeerMessageKind.reach,
+      kind: PeerMessageKind.pathChecks,
       id: '',
       operations,
     });

@@ -3,15 +3,15 @@ import { type Compared, evidenceMs } from './findings.ts';
 /** A difference counts when it has lasted so long. A reload of the network replaces routes, and routing daemons take their time. */
 export const lastingMs = { static: 1_400, dynamic: 5_000 } as const;
 
-interface Dispute {
+interface Mismatch {
   readonly finding: Compared;
   readonly countsAtMs: number;
   readonly seenAtMs: number;
 }
 
 /** The paths that this firewall routes worse than another one, by their id. */
-export class Disputes {
-  readonly #all = new Map<number, Dispute>();
+export class RouteMismatches {
+  readonly #all = new Map<number, Mismatch>();
 
   /** Those that have lasted. */
   get findings(): Compared[] {
@@ -41,6 +41,6 @@ export class Disputes {
   }
 }
 
-function counts({ seenAtMs, countsAtMs }: Dispute): boolean {
+function counts({ seenAtMs, countsAtMs }: Mismatch): boolean {
   return seenAtMs >= countsAtMs;
 }

@@ -1,18 +1,18 @@
 import { until } from '../../base/tasks.ts';
-import type { MoveBars } from '../move-bars.ts';
+import type { MoveBlockers } from '../move-blockers.ts';
 import type { MovedGroup, MovingNode } from '../moving-node.ts';
 import type { Switchover } from '../switchover.ts';
-import type { MoveGuard, OwnReturn } from './move-guard.ts';
 import { pendingMs } from './move-progress.ts';
+import type { MoveSupervisor, OwnReturn } from './move-supervisor.ts';
 
 export interface HandOversDependencies {
-  readonly bars: MoveBars;
-  readonly guard: MoveGuard;
+  readonly blockers: MoveBlockers;
+  readonly supervisor: MoveSupervisor;
   readonly switchover: Pick<Switchover, 'runWhenReady'>;
 }
 
 /** A target that has learnt of its failure is not ready in the log by then. */
-const barMs = 2_000;
+const notReadyMs = 2_000;
 
 /**
  * On a MASTER with a failed path: has its hand-over judged by the sessions that still work.
@@ -30,13 +30,13 @@ export class HandOvers {
   /** This MASTER has begun to give the group away. */
   begin(name: string): void {
     const group = this.#node.parts.firewall?.groups?.find((it) => it.name === name);
-    if (group && !this.#dependencies.guard.isBusy) void this.#follow(group);
+    if (group && !this.#dependencies.supervisor.isBusy) void this.#follow(group);
   }
 
   async #follow(group: MovedGroup): Promise<void> {
     const { options, dependencies } = this.#node;
     const { state, clock } = dependencies;
-    const { guard, switchover } = this.#dependencies;
+    const { supervisor, switchover } = this.#dependencies;
     const isReady = (id: string): boolean => state.member(id)?.ready === true;
     const others = state.members().filter(({ id }) => id !== options.node);
     const targets = others.map(({ id }) => id).filter(isReady);
@@ -48,7 +48,7 @@ export class HandOvers {
       },
     };
     const groups = [group.name];
-    const move = await guard.begin(
+    const move = await supervisor.begin(
       { id: this.#node.newId(), kind: 'hand-over', groups, targets },
       ownReturn,
     );
@@ -56,12 +56,12 @@ export class HandOvers {
     // The path works again, or the standby has failed too.
     if (group.activity.mastering) move.cancel();
     const { target, hasReturned } = await move.outcome;
-    if (hasReturned) await until(clock, () => !isReady(target), { timeoutMs: barMs });
+    if (hasReturned) await until(clock, () => !isReady(target), { timeoutMs: notReadyMs });
     this.#setReclaiming(group, false);
   }
 
   #setReclaiming(group: MovedGroup, isReclaiming: boolean): void {
-    this.#dependencies.bars.setReclaiming(group.name, isReclaiming);
+    this.#dependencies.blockers.setReclaiming(group.name, isReclaiming);
     group.dispatch({ kind: 'poll' });
   }
 }

@@ -1,8 +1,8 @@
 import type { DrillTraffic } from '../../views/admin-port.ts';
-import type { MovePlan } from './guard-topic.ts';
 import { Judgement, sparseMs } from './judgement.ts';
 import type { Endpoint } from './port.ts';
 import type { SessionCounts } from './session-history.ts';
+import type { MovePlan } from './supervisor-topic.ts';
 import { type DrillScene, trafficReport, untested } from './traffic-report.ts';
 import { type LiveSession, roundMs, WatchedSession } from './watched-session.ts';
 
@@ -105,19 +105,19 @@ export class SessionWatch implements TrafficWatch {
         for (const session of this.#sessions) session.noteSettling(round);
       }
       const judgement = await this.#judge(settledRound);
-      const isSuspect = undo !== 'never' && this.#isInDoubt && judgement.isSuspect;
+      const isSuspect = undo !== 'never' && this.#isUndecided && judgement.isSuspect;
       if (judgement.hasFailed || isSuspect)
         return undo === 'any-loss' || (undo === 'total-loss' && judgement.isTotalLoss);
       if (judgement.isComplete && !isSettling) return false;
       if (this.#isArriving && this.#isQuiet(round - movedRound)) return false;
       const isBlindWatchOver = failuresBefore > 0 && round - settledRound >= blindRounds;
-      if (isBlindWatchOver && !judgement.isWaitingForStrays) return false;
+      if (isBlindWatchOver && !judgement.awaitsRedirection) return false;
     }
   }
 
   async conclude(hasReturned: boolean): Promise<DrillTraffic> {
     const lastRound = this.#round + (hasReturned ? resumeRounds : 0);
-    while (this.#isInDoubt && this.#round < lastRound) await this.#nextRound('origin');
+    while (this.#isUndecided && this.#round < lastRound) await this.#nextRound('origin');
     const pathFailure = this.#hasLeftEarly ? this.#dependencies.pathFailure() : undefined;
     if (pathFailure !== undefined) {
       const message = `${this.#scene.target} handed the traffic on by itself: ${pathFailure}.`;
@@ -136,7 +136,7 @@ export class SessionWatch implements TrafficWatch {
     return this.#dependencies.close();
   }
 
-  get #isInDoubt(): boolean {
+  get #isUndecided(): boolean {
     const judgement = this.#judgement;
     return this.#failures.size === 0 && judgement?.hasSilence === true && !judgement.hasFailed;
   }
@@ -157,7 +157,7 @@ export class SessionWatch implements TrafficWatch {
     const inputs = { mover, settledRound, round: this.#round, aliveHosts: this.#aliveHosts };
     const first = new Judgement(this.#sessions, inputs);
     const probes: Promise<unknown>[] = [];
-    for (const host of first.doubtedHosts) {
+    for (const host of first.suspectHosts) {
       if (this.#probedHosts.has(host.address) || this.#probedHosts.size >= probedHostsMax) continue;
       this.#probedHosts.add(host.address);
       const note = (isAlive: boolean): unknown => isAlive && this.#aliveHosts.add(host.address);

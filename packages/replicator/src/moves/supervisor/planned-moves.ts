@@ -6,9 +6,10 @@ import type { Comparison } from '../../health/comparison.ts';
 import { plainText } from '../../health/report.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
 import type { NodeStatus } from '../../views/status.ts';
-import type { MoveBars } from '../move-bars.ts';
+import type { MoveBlockers } from '../move-blockers.ts';
 import type { MovingNode } from '../moving-node.ts';
 import type { Switchover } from '../switchover.ts';
+import { busyError, endMs } from './move-supervisor.ts';
 import {
   awaitFailback,
   beginMove,
@@ -16,13 +17,12 @@ import {
   type MoveOutcome,
   type MovePlan,
   moveFailure,
-} from './guard-topic.ts';
-import { busyError, endMs } from './move-guard.ts';
+} from './supervisor-topic.ts';
 import { differenceOf } from './worse-target.ts';
 
 /** The parts of the daemon that are needed to check and judge a move. */
-interface GuardSources {
-  readonly bars: MoveBars;
+interface SupervisorSources {
+  readonly blockers: MoveBlockers;
   readonly comparison: Comparison;
 }
 
@@ -30,7 +30,7 @@ export interface PlannedMovesDependencies {
   readonly switchover: Switchover;
   readonly status: () => NodeStatus;
   /** Without them, moves are neither checked nor judged. */
-  readonly sources: GuardSources | undefined;
+  readonly sources: SupervisorSources | undefined;
 }
 
 /** A move that is being judged by its origin, the firewall that gives the traffic away. */
@@ -71,11 +71,11 @@ export class PlannedMoves {
     this.#node = node;
     this.#dependencies = dependencies;
     node.parts.calls.serve(moveFailure, (message) => {
-      const bars = dependencies.sources?.bars;
-      const before = bars?.failure;
-      if (message === null) bars?.forgive();
-      else bars?.noteFailure(plainText(message));
-      return bars?.failure !== before;
+      const blockers = dependencies.sources?.blockers;
+      const before = blockers?.failure;
+      if (message === null) blockers?.clearFailure();
+      else blockers?.noteFailure(plainText(message));
+      return blockers?.failure !== before;
     });
   }
 
@@ -131,7 +131,7 @@ export class PlannedMoves {
   }
 
   /** Clears the target's failed move, because an operator sends the traffic there, and waits until the target is ready. */
-  async forgive(target: string): Promise<void> {
+  async clearFailure(target: string): Promise<void> {
     const { sources, status } = this.#dependencies;
     if (sources === undefined) return;
     if ((await this.#node.parts.calls.ask(target, moveFailure, null)) !== true) return;
@@ -171,7 +171,7 @@ export class PlannedMoves {
     switchover.requireLasting(target, group, status());
     if (sources === undefined) return await move().then(() => []);
     if (!isForced) await this.requireNoWorse(target, names);
-    await this.forgive(target);
+    await this.clearFailure(target);
     const begun: Begun[] = [];
     const begin = async (): Promise<void> => {
       const plan = { kind: 'transfer', targets: [target], isForced } as const;
@@ -198,7 +198,7 @@ export class PlannedMoves {
     if (sources === undefined || !carries) return await leave();
     const others = status().members.filter((it) => it.id !== node && it.reachable && !it.witness);
     if (isForced && !others.some(({ ready }) => ready))
-      for (const { id } of others) await this.forgive(id);
+      for (const { id } of others) await this.clearFailure(id);
     const choose = async (ids: readonly string[]): Promise<readonly string[]> =>
       isForced ? ids : await this.#successors(ids);
     const candidates = await choose(others.map(({ id }) => id));
