@@ -203,6 +203,16 @@ describe('layers', () => {
     ]);
   });
 
+  it("one file of the replicator changes a row's flags", () => {
+    const writers = files.filter(
+      ({ package: name, text }) =>
+        name === '@raftwall/replicator' && text.includes('setLocalFlags'),
+    );
+    expect(writers.map(({ path }) => path)).toEqual([
+      'packages/replicator/src/replication/flows/row-flags.ts',
+    ]);
+  });
+
   it('imports go the allowed way only', () => {
     const wrong = files.flatMap((file) => {
       const allowed = layers[file.package] ?? [];

@@ -9,11 +9,13 @@ export function daemonLogs(directory: string): string[] {
     .filter(existsSync);
 }
 
-/** @throws {LabError} If a raftwalld has logged a warning of Node.js. */
+const signsOfDefects = ['"Node.js reported a warning"', 'broken invariant: '];
+
+/** @throws {LabError} If a raftwalld has logged a warning of Node.js, or a broken invariant. */
 export function assertNoRuntimeWarning(directory: string): void {
   for (const log of daemonLogs(directory)) {
     const lines = readFileSync(log, 'utf8').split('\n');
-    const warning = lines.find((line) => line.includes('"Node.js reported a warning"'));
+    const warning = lines.find((line) => signsOfDefects.some((it) => line.includes(it)));
     if (warning !== undefined) throw new LabError('LAB_RUNTIME_WARNING', `${log}: ${warning}`);
   }
 }

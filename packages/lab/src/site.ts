@@ -111,7 +111,7 @@ export class Site {
 
   /**
    * Ends every process, and removes the machines.
-   * @throws {LabError} Instead of removing a log that has a warning of Node.js.
+   * @throws {LabError} Instead of removing a log that has a warning of Node.js, or a broken invariant.
    */
   remove({ keep = this.#keepsLogs }: { keep?: boolean } = {}): void {
     this.#namespaces.remove();

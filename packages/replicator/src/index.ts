@@ -1,5 +1,6 @@
 export { parseAddress } from './base/address.ts';
 export * from './base/errors.ts';
+export { onBrokenInvariant } from './base/invariant.ts';
 export { ReplicatorCounters } from './base/metrics.ts';
 export * from './base/options.ts';
 export * from './base/ports.ts';

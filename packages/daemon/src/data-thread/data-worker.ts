@@ -1,4 +1,9 @@
-import { DataLoop, type DataPorts, type ToDataThread } from '@raftwall/replicator/data-loop';
+import {
+  DataLoop,
+  type DataPorts,
+  onBrokenInvariant,
+  type ToDataThread,
+} from '@raftwall/replicator/data-loop';
 import { runDataThread } from './run-data-thread.ts';
 import { warmUp } from './warm-up.ts';
 
@@ -7,6 +12,7 @@ const [pageBytesMin, pageGapMs] = [4_096, 200];
 
 runDataThread((ports: DataPorts) => {
   const loop = new DataLoop(ports);
+  onBrokenInvariant(ports.clock, (error) => ports.post({ kind: 'broken-invariant', error }));
   let busyUntilMs = 0;
   return {
     onPeerMessage: (from, bytes) => loop.onPeerMessage(from, bytes),

@@ -1,5 +1,11 @@
 import { errnoName, kernelIncarnation } from '@raftwall/netlink';
-import { type LocalDisk, Replicator, ReplicatorCounters, Witness } from '@raftwall/replicator';
+import {
+  type LocalDisk,
+  onBrokenInvariant,
+  Replicator,
+  ReplicatorCounters,
+  Witness,
+} from '@raftwall/replicator';
 import { withDeclaredInterval } from '../config/declared-interval.ts';
 import { withDeclaredVips } from '../config/declared-vips.ts';
 import type { MemberComparison } from '../health/compare/member-comparison.ts';
@@ -88,6 +94,7 @@ export function makeReplicator(
     state: storage.state,
     table: storage.table,
   });
+  onBrokenInvariant(wiring.clock, (error) => replicator.recoverFrom(error));
   host.kernel.onMalformed = () => void replicator.dependencies.counters.malformedMessages++;
 
   // New rules may change the coverage, or switch the events of some flows off.

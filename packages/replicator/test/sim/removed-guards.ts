@@ -71,7 +71,7 @@ export const removedGuards: readonly RemovedGuard[] = [
         'applier.enqueue(slot);\n    return true',
         'return true',
       ),
-      patch('replication/resync/active-scan.ts', '!(flags & SlotFlag.seenInKernel) &&', 'false &&'),
+      patch('replication/resync/active-scan.ts', '!(flags & RowFlag.seenInKernel) &&', 'false &&'),
     ],
     found: /survival/,
     site: 'sync',

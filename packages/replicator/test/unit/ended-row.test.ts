@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { changeFlags, SlotFlag } from '../../src/replication/flows/local-flag.ts';
+import { noteAbsent, noteDeleteDue } from '../../src/replication/flows/row-flags.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -16,7 +16,8 @@ it("a promotion does not replace the tuple's next connection by a row whose DEST
 
   // As after a snapshot, when the DESTROY has come between two epochs.
   kernel.vanished(ended);
-  changeFlags(table, table.find(ended), SlotFlag.destroyedHere, SlotFlag.inKernel);
+  noteAbsent(table, table.find(ended));
+  noteDeleteDue(table, table.find(ended));
   kernel.unobserved(next);
   replicator.first.parts.promotion.forget();
   replicator.first.dispatch({ kind: 'sequence-lost' });

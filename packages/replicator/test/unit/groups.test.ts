@@ -4,7 +4,7 @@ import type { GroupOptions } from '../../src/base/options.ts';
 import { CommandKind } from '../../src/cluster/log/command.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import { GroupSelectors } from '../../src/replication/flows/group-selectors.ts';
-import { SlotFlag } from '../../src/replication/flows/local-flag.ts';
+import { RowFlag } from '../../src/replication/flows/row-flags.ts';
 import { expected } from '../support/expectations.ts';
 import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 import { endOf, flowOf } from '../support/flows.ts';
@@ -166,11 +166,11 @@ describe('A6 groups have selectors', () => {
     fw2.kernel.born(redFlow(2));
     await cluster.clock.advance(500);
     const slot = fw1.table.find(redFlow(2));
-    expect(fw1.table.localFlags(slot) & SlotFlag.seenInKernel).toBe(0);
+    expect(fw1.table.localFlags(slot) & RowFlag.seenInKernel).toBe(0);
     fw1.replicator.first.dispatch({ kind: 'sequence-lost' });
     await cluster.clock.advance(500);
     expect(fw1.state.group('blue')).toMatchObject({ node: 'fw1', epoch: 2, promoted: true });
-    expect(fw1.table.localFlags(slot) & SlotFlag.seenInKernel).toBe(0);
+    expect(fw1.table.localFlags(slot) & RowFlag.seenInKernel).toBe(0);
   });
 
   it('leaves alone, and counts, what no group selects', async () => {

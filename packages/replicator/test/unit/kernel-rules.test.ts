@@ -2,7 +2,7 @@ import { FlowAttribute, FlowRecord } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
 import { KernelEventKind } from '../../src/base/ports.ts';
 import { CommandKind } from '../../src/cluster/log/command.ts';
-import { SlotFlag } from '../../src/replication/flows/local-flag.ts';
+import { RowFlag } from '../../src/replication/flows/row-flags.ts';
 import { activeCluster, type FakeCluster } from '../support/fake-cluster.ts';
 import { endOf, flowOf, Status } from '../support/flows.ts';
 
@@ -357,6 +357,6 @@ describe('readiness', () => {
     cluster.node('fw1').kernel.born(flowOf());
     await cluster.clock.advance(100);
     const { table } = cluster.node('fw2');
-    expect(table.localFlags(table.find(flowOf())) & SlotFlag.inKernel).toBeTruthy();
+    expect(table.localFlags(table.find(flowOf())) & RowFlag.inKernel).toBeTruthy();
   });
 });

@@ -20,7 +20,13 @@ const [closed, handshake] = [tcp({ state: 7, timeoutSeconds: 60 }), tcp({ state:
 const syn = { state: 1, status: Status.confirmed };
 const [next, neighbour] = [own(tcp({ natPort: 5_001 })), own(tcp({ sport: 2 }))];
 const idleNext = own(tcp({ natPort: 5_001, timeoutSeconds: 431_990 }));
-const missing = { entry: 'missing', phase: 3, isLogged: false, source: 'peer' };
+const missing = {
+  entry: 'missing',
+  phase: 3,
+  isLogged: false,
+  source: 'peer',
+  predecessor: 'none',
+};
 const present = { ...missing, entry: 'present' };
 const recent = { isNew: true, isRecent: true };
 const standby = {
@@ -80,7 +86,7 @@ const cases = {
     'an entry with other NAT that is over': [
       'replace',
       { record: missing, same: next },
-      { record: { ...missing, followsClose: true }, flow: closed, same: next },
+      { record: { ...missing, predecessor: 'closed' }, flow: closed, same: next },
     ],
     'it is closed, and the entry may be the next connection': [
       'nothing',
@@ -97,7 +103,7 @@ const cases = {
       { record: missing, ...active, hasResumed: true, isOwn: true },
       { record: missing, ...active, tenureMs: 9_000, ageMs: 8_000, isOwn: true },
       {
-        record: { ...missing, followsClose: true },
+        record: { ...missing, predecessor: 'closed' },
         ...active,
         hasResumed: true,
         isOwn: true,

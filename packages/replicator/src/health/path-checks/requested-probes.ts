@@ -1,33 +1,52 @@
+/**
+ * A firewall whose neighbor stops replying cannot tell by itself whether its own port or the neighbor has failed. So it sends the other firewalls
+ * a `ProbeRequest` with each of its probes. This file is their side: it probes the same neighbor, and answers with `Evidence`.
+ *
+ * The requester counts its probes in rounds. For each round, this firewall takes one of three parts:
+ *
+ *   probes   It has sent a probe of its own.
+ *   listens  It has no address from which it may probe there. It answers whether it has overheard the requester's probes.
+ *   waits    Its budget of probes is spent. It answers only if the neighbor has replied anyway.
+ *
+ * The part is null from the answer until the next round.
+ *
+ * Invariants:
+ * - A round gets one answer at most, and a reply of the neighbor counts for one answer.
+ * - A round that does not follow the previous one starts afresh. So a reply from before a gap in the requests is no evidence.
+ * - A firewall whose budget is spent never reports that the neighbor is silent.
+ *
+ * Example: the gateway stops replying to fw1, which sends round 1 to fw2. fw2 probes the gateway, gets a reply, and answers `hasReply`.
+ * After some rounds like that, fw1 concludes that its own port has failed. If fw2 gets no reply either, the gateway is down, and nothing moves.
+ */
 import type { Layout } from './layout.ts';
 import type { LinkWatch } from './link-watch.ts';
 import type { Evidence, ProbeRequest } from './messages.ts';
 import type { Probe } from './network.ts';
 import { missMs, silentPeerMs } from './pace.ts';
 
-/** Further doubts of other firewalls get no answer. */
+/** Further requests get no answer. */
 const requestsMax = 8_192;
 /** The answer has to arrive before the other firewall ends its round. A later reply counts for the next one. */
 const answerMs = missMs / 2;
 
-/** One silence of another firewall. */
+/** The rounds of one `ProbeRequest`. */
 interface RequestedProbe {
   readonly peer: string;
   readonly id: string;
   readonly link: string;
-  /** Those that it has named so far. */
+  /** The neighbors that the requester has named so far. */
   readonly neighbors: Set<string>;
   round: number;
   askedAtMs: number;
   answeredAtMs: number;
   /** How this firewall takes part in the round. null once it has answered. */
   part: 'probes' | 'listens' | 'waits' | null;
-  /** Since the last answer. */
+  /** One of the neighbors has replied since the last answer. */
   hasReply: boolean;
 }
 
-/** Answers the doubts of the other firewalls, by probing the same neighbors in the same rounds. */
 export class RequestedProbes {
-  /** By firewall and doubt. */
+  /** By firewall and request id. */
   readonly #all = new Map<string, RequestedProbe>();
 
   get dueAtMs(): number {

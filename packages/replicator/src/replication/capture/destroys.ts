@@ -3,8 +3,8 @@ import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { WaitingList } from '../../base/waiting-list.ts';
 import type { ForeignDeletes } from '../ended/foreign-deletes.ts';
 import { LostAddresses } from '../ended/lost-addresses.ts';
-import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
+import { noteDeleteDue, noteSuspectDestroy } from '../flows/row-flags.ts';
 import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
 import { isSuspectDestroy } from '../kernel/entry-timeouts.ts';
@@ -89,17 +89,20 @@ export class Destroys {
   }
 
   end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
-    const { window } = this.#context;
+    const { table, window } = this.#context;
+    const slot = table.findProbe(probe);
     // The epoch may end before the delete is committed.
-    this.#mark(probe, SlotFlag.destroyedHere);
+    if (slot >= 0) noteDeleteDue(table, slot);
     window.end(probe, flow, isRevoked);
   }
 
   /** Until it is clear that no address has gone with the flow. */
   #defer(probe: FlowKeyProbe, flow: FlowFields): void {
-    const { window, onUnnotedLoss } = this.#context;
+    const { table, window, onUnnotedLoss } = this.#context;
+    const slot = table.findProbe(probe);
+    if (slot >= 0) noteSuspectDestroy(table, slot);
     // A pending operation may replace the row, and its flags with it.
-    if (!this.#mark(probe, SlotFlag.needsRestore) || window.pendingKind(probe)) onUnnotedLoss();
+    if (slot < 0 || window.pendingKind(probe)) onUnnotedLoss();
     if (!this.lostAddresses.areUsedBy(flow)) this.#deferred.add(probe.text(), copyOfFlow(flow));
   }
 
@@ -120,13 +123,5 @@ export class Destroys {
     if (!window.isKnown(probe) || this.lostAddresses.areUsedBy(flow)) return;
     this.end(probe, flow);
     window.flush();
-  }
-
-  /** @returns whether the flow has a row */
-  #mark(probe: FlowKeyProbe, flag: number): boolean {
-    const { table } = this.#context;
-    const slot = table.findProbe(probe);
-    if (slot >= 0) table.setLocalFlags(slot, table.localFlags(slot) | flag);
-    return slot >= 0;
   }
 }

@@ -1,3 +1,28 @@
+/**
+ * Merges each committed batch into the pending records. The data thread gets a batch before the rows that it has changed, so a record has all
+ * that its row has by the time the planner compares them.
+ *
+ * An operation names only a key, and a create also a generation. What it does to the key's record depends on whose connection it is:
+ *
+ *   operation        the record is                      result
+ *   create           of the same generation             The record becomes `logged`, and takes the committed flow.
+ *   create           logged, or of a lower generation   The log has the tuple's next connection. The record is removed.
+ *   create           of a higher generation             The record is the later connection. It stays.
+ *   update, delete   not logged                         The operation is of the tuple's earlier connection. The record stays.
+ *   update           logged                             The record takes the change. If the log now has all of it, it becomes `covered`.
+ *   delete           logged                             The record is removed. A standby keeps a UDP flow that its packets still use.
+ *
+ * The class also remembers, by the hash of the key, the index of the last operation and the generation of the last create. With that,
+ * `PeerRecords` recognizes a record that another firewall sent before it had seen a commit. Keys that share a bucket only cause a repeat.
+ *
+ * Invariants:
+ * - Commits arrive in the order of the log, and `context.index` is the last one that the records reflect.
+ * - A committed flow is merged only into a `logged` record. So a late commit never changes the tuple's next connection.
+ *
+ * Example: connection 7 closes, and connection 9 takes its tuple at once. fw2 has the record of 9 when the log's update for the close of 7
+ * arrives. That record is not logged, so the update leaves it alone. The create of 9 follows, and covers the record.
+ */
+
 import {
   type FlowFields,
   FlowKeyProbe,
@@ -5,6 +30,7 @@ import {
   OperationReader,
 } from '@raftwall/flow-table';
 import { Protocol, TcpState } from '@raftwall/netlink/constants';
+import { invariant } from '../../base/invariant.ts';
 import { BatchNotes } from '../../cluster/log/batch-notes.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
@@ -14,14 +40,13 @@ import type { DataContext } from './context.ts';
 import { type Commit, DataEvent } from './messages/channel.ts';
 import { WriteResult } from './messages/peer-message.ts';
 import { hasStatusOf, isRevised, phaseOf } from './records/merge.ts';
-import type { Pending } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
 
 /** Each has the last entry with an operation, and the whole hash and the generation of the last create. */
 const [changedAt, createdHash, created, bucketNumbers] = [0, 1, 2, 3];
 /** A covered record waits so long for the end of its handshake, or for the node's write of its row. */
 const lingerMs = 2_000;
 
-/** Merges the log's operations into the pending records, and remembers enough of them to recognize an outdated record. */
 export class Commits {
   readonly #context: DataContext;
   readonly #reader = new OperationReader();
@@ -66,13 +91,14 @@ export class Commits {
       const isOpen = record.entry === 'present' && record.phase <= TcpState.established;
       const isOwn =
         record.source === 'claim' || (record.isLocal && record.result !== WriteResult.taken);
-      if (isOpen && isOwn && !record.isLogged) record.reportedIn = record.dueMs = 0;
+      if (isOpen && isOwn && !record.isLogged) record.reportAgain();
       else records.remove(record);
     });
   }
 
   apply({ index, operations, generations, revoked, closed }: Commit): void {
     const context = this.#context;
+    invariant(index >= context.index, 'commits reach the data thread in the order of the log');
     context.index = index;
     if (operations === undefined) return;
     const keys = new DataView(operations.buffer, operations.byteOffset, operations.length);
@@ -136,7 +162,7 @@ export class Commits {
       !record.isCovered &&
       (record.entry === 'present' || record.entry === 'partial');
     if (isUsed && record.phase === TcpState.none && !this.#context.isActive(record.group))
-      record.reportedIn = record.dueMs = 0;
+      record.reportAgain();
     else this.#context.records.remove(record);
   }
 
@@ -152,7 +178,7 @@ export class Commits {
     const isSame =
       generation === 0 ? known.isLogged : isReplayed || generation === known.generation;
     if (isSame) {
-      known.isLogged = true;
+      known.noteLogged();
       this.#merge(known, flow);
     } else if (
       known.isLogged ||
@@ -168,14 +194,16 @@ export class Commits {
     if (known.isCovered) return;
     const flow = this.#context.records.read(known);
     if (!isRevised(committed, flow)) known.loggedRevision = known.revision;
-    known.isCovered =
+    const hasAll =
       known.loggedRevision === known.revision &&
       known.loggedPhase >= known.phase &&
       hasStatusOf(committed, flow);
+    if (hasAll) known.noteCovered();
   }
 
   #merge(known: Pending, flow: FlowFields): void {
     const { records, nowMs } = this.#context;
+    invariant(known.isLogged, 'a commit is merged only into the record of its own connection');
     const { mode, epoch, forwards } = this.#context.role(known.group);
     // Only the tuple's next connection reopens what the log, or the active node of an earlier epoch, has closed.
     const isEarlier = known.source === 'active' && known.reportedIn > 0 && known.reportedIn < epoch;

@@ -13,6 +13,7 @@ import { flowsOf } from './messages/record-list.ts';
 import { Rounds } from './rounds.ts';
 import { type DataSetup, defaultSetup } from './setup.ts';
 
+export { onBrokenInvariant } from '../../base/invariant.ts';
 export type { DataChannel, FromDataThread } from './messages/channel.ts';
 export { RecordReader, RecordWriter } from './messages/record-list.ts';
 export { Reason } from './planner/plan-facts.ts';

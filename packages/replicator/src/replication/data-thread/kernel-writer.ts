@@ -16,7 +16,8 @@ import { RecordReader, RecordWriter } from './messages/record-list.ts';
 import { type Command, plan } from './planner/plan.ts';
 import { Reason, type Role } from './planner/plan-facts.ts';
 import { establish, learn } from './planner/plan-record.ts';
-import { type Pending, pendingMax } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
+import { pendingMax } from './records/pending-records.ts';
 import { Write } from './write.ts';
 import { inWriteOrder } from './write-order.ts';
 import { finishRecord, finishRow } from './write-results.ts';
@@ -70,7 +71,7 @@ export class KernelWriter {
     for (; start < waiting.length && ports.clock.nowMs() < endMs; start += recordsMax)
       await this.#writePage(waiting.slice(start, start + recordsMax));
     this.hasBacklog = start < waiting.length;
-    for (const record of waiting.slice(start)) record.isBacklog = !record.isRemoved;
+    for (const record of waiting.slice(start)) if (!record.isRemoved) record.queue = 'backlog';
   }
 
   /** @returns a `WriteResult` or a negative errno for each */
@@ -89,7 +90,7 @@ export class KernelWriter {
     const due = new Set<Pending>();
     for (let at = 0; at < rows.count; at += 1) {
       const record = this.#context.records.find(this.#key.set(rows.seek(at).flow));
-      if (record?.isBacklog) due.add(record);
+      if (record?.queue === 'backlog') due.add(record);
     }
     const waiting = [...due];
     while (waiting.length > 0) await this.#writePage(waiting.splice(0, recordsMax));
@@ -105,7 +106,7 @@ export class KernelWriter {
     }
     for (const record of page) {
       records.unwritten.delete(record);
-      record.isBacklog = false;
+      record.queue = 'current';
     }
   }
 

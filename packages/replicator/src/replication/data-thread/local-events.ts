@@ -1,5 +1,31 @@
+/**
+ * Turns the events of this kernel into pending records, and passes the events on to the main thread, which this folder calls the node.
+ *
+ * A replicated tuple is in one of three states here:
+ *
+ *   new      `NewEntries` has a note of it, and there is no record. The kernel has made an entry, but the flow is not due: usually it has had
+ *            no reply yet. A SYN flood stays in this state, which allocates nothing.
+ *   pending  It has a record. The first event after which the flow is due opens one, with a new generation. Later events are merged into it.
+ *   logged   It has neither. A later event makes a record with the generation 0, unless the log brings the change to the standbys soon enough.
+ *
+ * An event has only the attributes that have changed. If the record cannot be built from events alone, its entry is `partial`, and
+ * `complete` looks the flow up before the round writes anything.
+ *
+ * Each event goes to the node with a value: a generation if it opens a connection for the log, 0 for any other change, or `withheld` if the log
+ * must ignore it. An event of a young record is `absorbed`: the node gets the record later instead.
+ *
+ * Invariants:
+ * - The next connection of a tuple has a higher generation than the record that it replaces.
+ * - Every `partial` record waits in `#partial`. After its look-up it is `present`, `deleted` or removed.
+ * - With several CPUs, the DESTROY of one connection can follow the NEW of the next. Such an event must not end the newer connection's record.
+ *
+ * Example, on the active node: a SYN causes a NEW, and the tuple is new. The SYN-ACK causes an UPDATE, which opens a record and sends it to the
+ * standbys. The record is young, so it absorbs that event and the ACK's. After 200 ms the node gets one event, with the state ESTABLISHED.
+ */
+
 import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
+import { invariant } from '../../base/invariant.ts';
 import { KernelEventKind } from '../../base/ports.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
@@ -18,7 +44,7 @@ import { DataEvent, withheld } from './messages/channel.ts';
 import { repeatMs } from './messages/peer-message.ts';
 import { Note } from './new-entries.ts';
 import { isRevised, phaseOf } from './records/merge.ts';
-import type { Pending } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
 import type { Reports } from './reports.ts';
 
 /** No open flow of another firewall is written with so short a timeout. */
@@ -30,7 +56,6 @@ const absorbed = -2;
 /** Sees each event of a replicated tuple first. */
 export type EventObserver = (key: FlowKeyProbe, kind: number, entry: FlowFields) => void;
 
-/** Turns this kernel's events into pending records, gives each new connection its generation, and passes the events on to the node. */
 export class LocalEvents {
   readonly #context: DataContext;
   readonly #reports: Reports;
@@ -237,7 +262,7 @@ export class LocalEvents {
     const revision =
       hasRevised && isRevised(records.read(known), entry) ? generations.next(known.revision) : 0;
     const merged = records.merge(known, { flow: entry, generation: known.generation, revision });
-    known.isLocal = true;
+    known.packets = 'here';
     if (known.entry === 'partial') return known.isLogged ? 0 : withheld;
     // The other end's FIN has passed another firewall.
     if (merged === 'advanced' && isClosingTcp(entry) && known.phase > phaseOf(entry))
@@ -245,7 +270,8 @@ export class LocalEvents {
     // The standbys need the end of the handshake, or the next MASTER would let the idle connection expire. In mode `sync` it never does.
     if (merged === 'advanced')
       this.#publish(known, isOpenTcp(entry) && !context.admission.isSync(entry));
-    if (!known.isYoung || merged === 'rival' || entry.attributes & promptAttributes) return 0;
+    if (known.stage !== 'young' || merged === 'rival' || entry.attributes & promptAttributes)
+      return 0;
     context.feed.counts.mergedEvents += 1;
     return absorbed;
   }
@@ -291,6 +317,10 @@ export class LocalEvents {
     if (known !== undefined) this.#reports.sendLast(known);
     context.newEntries.delete(this.#key.hash);
     const record = this.#add(entry, group, context.generations.next(known?.generation, ageMs), 0);
+    invariant(
+      record.generation > (known?.generation ?? 0),
+      'the next connection of a tuple has a higher generation',
+    );
     if (context.isActive(group)) record.openedIn = context.role(group).epoch;
     return record;
   }
@@ -298,7 +328,7 @@ export class LocalEvents {
   #add(flow: FlowFields, group: number, generation: number, revision: number): Pending {
     const record = this.#context.records.add(this.#key, group, { flow, generation, revision });
     record.entry = 'present';
-    record.isLocal = true;
+    record.packets = 'here';
     return record;
   }
 

@@ -9,7 +9,7 @@ import type { DataContext } from './context.ts';
 import { type DataMessage, MessageFlag, recordsMax, WriteResult } from './messages/peer-message.ts';
 import { RecordReader } from './messages/record-list.ts';
 import type { Peers } from './peers.ts';
-import type { Pending } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
 
 /** The firewall that saw the packets repeats a record first. */
 const repeatMs = 500;
@@ -136,7 +136,7 @@ export class PeerRecords {
       return WriteResult.taken;
     if (message.flags & MessageFlag.claim) record.source = 'claim';
     else if (record !== known && isFromActive) record.source = 'active';
-    record.isProposed ||= isFromActive;
+    if (isFromActive) record.noteProposed();
     record.noteChange(context.nowMs, repeatMs);
     // A message that has waited may be from the sender's earlier epoch.
     const isProposed = record.source === 'active' && isFromActive && !hasWaited;
@@ -177,7 +177,7 @@ function resultOf(outcome: Outcome): number {
 }
 
 function isInBacklog(outcome: Outcome): boolean {
-  return typeof outcome !== 'number' && outcome.isBacklog;
+  return typeof outcome !== 'number' && outcome.queue === 'backlog';
 }
 
 /** This kernel gets the flow only from the log, so the active node should commit soon. */

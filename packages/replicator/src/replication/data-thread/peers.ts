@@ -6,7 +6,7 @@ import {
   MessageKind,
 } from './messages/peer-message.ts';
 import { RecordWriter } from './messages/record-list.ts';
-import type { Pending } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
 
 /** `answer` is null if the request could not be sent. */
 export type OnAnswer = (from: string, answer: DataMessage | null) => void;

@@ -3,7 +3,8 @@ import type { DataContext } from './context.ts';
 import { DataEvent } from './messages/channel.ts';
 import { recordsMax, repeatMs, WriteResult } from './messages/peer-message.ts';
 import type { Peers } from './peers.ts';
-import { type Pending, pendingMax } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
+import { pendingMax } from './records/pending-records.ts';
 
 /** Records in each `repeatMs`, so that a backlog does not overrun the active node. */
 const repeatsMax = 4_000;
@@ -108,7 +109,9 @@ export class Reports {
       if (!record.isLocal && index <= this.#context.index)
         feed.add(DataEvent.ended, records.read(record), record.generation);
       feed.add(DataEvent.dropped, records.read(record));
-      [record.entry, record.isCovered, record.dueMs] = ['missing', true, nowMs + refusedMs];
+      record.entry = 'missing';
+      record.noteCovered();
+      record.dueMs = nowMs + refusedMs;
     }
   }
 
@@ -131,7 +134,7 @@ export class Reports {
     const limitMs = isOver ? closeAgeMsMax : ageMsMax;
     if (nowMs - record.changedAtMs <= limitMs / 2) return false;
     // This kernel may be the only one that has the flow. Or the former active node's create may still be committed.
-    const waits = !isOver || (record.isProposed && !record.isLogged);
+    const waits = !isOver || record.log === 'proposed';
     const { mode, active } = this.#context.role(record.group);
     const isStalled =
       !settings.hasQuorum || (mode !== 'active' && !settings.peers.includes(active ?? ''));

@@ -11,7 +11,7 @@ import { DataEvent, releaseReasons } from './messages/channel.ts';
 import { recordsMax, WriteResult } from './messages/peer-message.ts';
 import { type Held, PacketGate } from './packet-gate.ts';
 import type { Peers } from './peers.ts';
-import type { Pending } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
 
 type Reason = (typeof releaseReasons)[number];
 

@@ -1,6 +1,6 @@
 import { TcpState } from '@raftwall/netlink/constants';
 import { recordsMax } from './messages/peer-message.ts';
-import type { Pending } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
 
 /**
  * If the kernel cannot take all records at once, new ones come before the backlog. In both, TCP comes before other protocols, because
@@ -14,7 +14,7 @@ export function inWriteOrder(unwritten: Pending[]): Pending[] {
   const oldOthers: Pending[] = [];
   for (const record of unwritten) {
     const isTcp = record.phase !== TcpState.none;
-    if (record.isBacklog) (isTcp ? oldTcp : oldOthers).push(record);
+    if (record.queue === 'backlog') (isTcp ? oldTcp : oldOthers).push(record);
     else (isTcp ? newTcp : newOthers).push(record);
   }
   return newTcp.concat(newOthers, oldTcp, oldOthers);

@@ -7,7 +7,7 @@ import { Note } from './new-entries.ts';
 import type { Decision } from './planner/decision.ts';
 import { Reason, type Role } from './planner/plan-facts.ts';
 import { secondsOf } from './planner/plan-record.ts';
-import type { Pending } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
 import type { Write } from './write.ts';
 
 /** Notes the result of a record's write, and passes it on to the node. */

@@ -5,7 +5,7 @@ import { WriteResult } from './messages/peer-message.ts';
 import type { RecordReader } from './messages/record-list.ts';
 import type { Command } from './planner/plan.ts';
 import { type Found, type Known, Reason, type Wanted } from './planner/plan-facts.ts';
-import type { Pending } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
 
 const [probe, recordCell] = [new FlowKeyProbe(), new FlowRecord()];
 

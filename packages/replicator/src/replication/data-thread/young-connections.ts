@@ -1,4 +1,4 @@
-import type { Pending } from './records/pending-records.ts';
+import type { Pending } from './records/pending.ts';
 
 /** Most short connections are over by then. It adds to the time until a flow is on disk. */
 const youngMs = 200;
@@ -23,13 +23,13 @@ export class YoungConnections {
     this.#ring[at] = record;
     this.#dueMs[at] = nowMs + youngMs;
     this.#count += 1;
-    record.isYoung = true;
+    record.noteYoung();
   }
 
   /** Does nothing for a record that does not wait here. */
   release(record: Pending): void {
-    if (!record.isYoung) return;
-    record.isYoung = false;
+    if (record.stage !== 'young') return;
+    record.stage = 'ahead';
     this.#onRelease(record);
   }
 

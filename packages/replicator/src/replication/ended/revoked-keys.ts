@@ -5,7 +5,7 @@ import type { NodeContext } from '../../cluster/log/node-context.ts';
 import type { DataThreadClient } from '../data-thread/client.ts';
 import type { KeyChange } from '../data-thread/messages/channel.ts';
 import { isOfMember, memberNumberOf } from '../data-thread/records/generation-clock.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteEnded } from '../flows/row-flags.ts';
 import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 
 export interface RevokedKeysContext
@@ -89,7 +89,7 @@ export class RevokedKeys {
     const slot = table.findProbe(this.#probe.set(flow));
     if (slot < 0 && (!isReplied(flow) || isClosedTcp(flow))) return;
     const key = this.#probe.text();
-    if (slot >= 0) changeFlags(table, slot, SlotFlag.seenInKernel | SlotFlag.destroyedHere);
+    if (slot >= 0) noteEnded(table, slot);
     onRevoked(flow);
     const generation = slot < 0 ? 0 : table.generation(slot);
     this.#remember(key, { index: appliedIndex(), generation, isLoaded: false });

@@ -5,7 +5,7 @@ import type { TenureRecord } from '../../base/ports.ts';
 import type { DecidedActivation } from '../../cluster/log/activation-log.ts';
 import type { GroupState } from '../../cluster/log/cluster-state.ts';
 import type { NodeContext } from '../../cluster/log/node-context.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteHadInTenure, RowFlag } from '../flows/row-flags.ts';
 
 export interface TenureContext
   extends Pick<NodeContext, 'appliedIndex' | 'state' | 'table' | 'wake'> {
@@ -96,7 +96,7 @@ export class Tenure {
     this.#isUnrecorded = false;
     this.#set({ sinceIndex, filledIndex, vips: this.#context.vipStamps() });
     // The others stay ended also if this tenure does not last, as when VRRP first chooses another firewall.
-    this.flagRows(SlotFlag.destroyedHere);
+    this.flagRows(true);
   }
 
   /** The kernel has had every row up to this log index. */
@@ -136,15 +136,15 @@ export class Tenure {
   /**
    * Flags the covered rows as being in the kernel, after a start, a restore or a snapshot. A scan then finds those that have ended.
    *
-   * @param further more flags for those that are not known to be there
+   * @param haveEnded the rows that are not known to be in the kernel have ended
    */
-  flagRows(further = 0): void {
+  flagRows(haveEnded = false): void {
     const { table, isOwnRow } = this.#context;
     if (this.record === null) return;
     table.forEachPage(0, Number.MAX_SAFE_INTEGER, (slot) => {
-      if (table.localFlags(slot) & SlotFlag.inKernel) return;
+      if (table.localFlags(slot) & RowFlag.inKernel) return;
       if (this.covers(table.localIndex(slot)) && isOwnRow(slot))
-        changeFlags(table, slot, SlotFlag.inKernel | SlotFlag.seenInKernel | further);
+        noteHadInTenure(table, slot, haveEnded);
     });
   }
 

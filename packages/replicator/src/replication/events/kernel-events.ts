@@ -1,5 +1,27 @@
+/**
+ * Handles on the main thread what the data thread reports about the flows of one traffic group: the kernel's events (`handle`), and the data
+ * thread's own (`handleRecord`). What an event means depends on the role of this node:
+ *
+ *   role                      an event                                           a DESTROY
+ *   active (capture runs)     goes to capture, and from there into the log       the same
+ *   MASTER, not active yet    only shows that packets pass                       ends the flow: the row gets `destroyedHere`
+ *   standby                   only shows that packets pass                       is damage: the row is written to the kernel again
+ *
+ * Two kinds of DESTROY end no flow in any role. The kernel destroys masqueraded entries when their VIP leaves, and a new MASTER's copy can
+ * expire while the flow's packets still pass the former one. The row is then marked `needsRestore`.
+ *
+ * Invariants:
+ * - Capture never runs while the kernel follows the table. Otherwise the log would get its own rows back.
+ * - A running resync learns of every event of the kernel, so that it does not trust an older dump of that flow.
+ *
+ * Example: an operator runs `conntrack -D` on a standby through which no packets pass. The DESTROY has the program's port id. The node counts
+ * a foreign delete and queues the row, and the planner creates the entry again. On the MASTER, the same command revokes the flow's key, and the
+ * delete goes into the log.
+ */
+
 import { type ExpectationFields, type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
+import { invariant } from '../../base/invariant.ts';
 import { KernelEventKind } from '../../base/ports.ts';
 import type { Capture } from '../capture/capture.ts';
 import { DataEvent, withheld } from '../data-thread/messages/channel.ts';
@@ -7,7 +29,13 @@ import { WriteResult } from '../data-thread/messages/peer-message.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import type { ForeignDeletes } from '../ended/foreign-deletes.ts';
 import { replyProbeOf, sameReply } from '../flows/flow-place.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import {
+  noteAbsent,
+  noteDestroyedEarly,
+  noteEnded,
+  noteSuspectDestroy,
+  RowFlag,
+} from '../flows/row-flags.ts';
 import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -33,10 +61,6 @@ interface Context
   readonly notePacket: () => void;
 }
 
-/** What a kernel destroys it had. */
-const ended = SlotFlag.destroyedHere | SlotFlag.seenInKernel;
-
-/** What this kernel reports of a group's flows: to capture while this node is active, else only for the repair of this kernel. */
 export class KernelEvents {
   readonly #context: Context;
   readonly #row = new FlowRecord();
@@ -49,12 +73,16 @@ export class KernelEvents {
   handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
     // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
     if (entry.status & ConntrackStatus.natClash) return;
-    const { capture, resync, domain, notePacket } = this.#context;
+    const { applier, capture, resync, domain, notePacket } = this.#context;
     resync.noteEvent(entry);
     if (kind === KernelEventKind.new) resync.noteNew(entry);
     this.#noteRevoked(kind, entry, portId);
     if (kind === KernelEventKind.destroy && this.#isRestored(entry, portId)) return;
     if (generation > 0 && kind === KernelEventKind.update) capture.noteUnheld(entry);
+    invariant(
+      !capture.running || applier.mode !== 'standby',
+      'a kernel that feeds the log does not follow it',
+    );
     if (capture.running) {
       if (generation > 0) capture.open(entry, generation);
       else if (generation !== withheld) capture.handle(kind, entry, portId);
@@ -76,8 +104,8 @@ export class KernelEvents {
       capture.destroys.isOfReturnedVip(entry, portId) || this.#hasExpiredEarly(entry, portId);
     const slot = livesOn ? table.find(entry) : -1;
     if (slot < 0) return false;
-    // A change of the mode empties the applier's queue. With these flags, a promotion or a resync restores the flow.
-    changeFlags(table, slot, SlotFlag.needsRestore, SlotFlag.seenInKernel);
+    // A change of the mode empties the applier's queue, so the row has to remember this too.
+    noteDestroyedEarly(table, slot);
     applier.restore(slot);
     return true;
   }
@@ -116,7 +144,7 @@ export class KernelEvents {
     const { table, applier } = this.#context;
     const slot = table.find(entry);
     if (slot < 0) return;
-    changeFlags(table, slot, 0, SlotFlag.inKernel);
+    noteAbsent(table, slot);
     table.read(slot, this.#row);
     if (!sameReply(this.#row, entry)) applier.enqueue(slot);
   }
@@ -131,7 +159,7 @@ export class KernelEvents {
     if (result > 0 && result !== WriteResult.revoked) forwarders.announce(result);
     for (const slot of [table.find(flow), table.findOpposite(replyProbeOf(flow))]) {
       if (slot < 0) continue;
-      changeFlags(table, slot, 0, SlotFlag.inKernel);
+      noteAbsent(table, slot);
       applier.enqueue(slot);
     }
   }
@@ -144,11 +172,7 @@ export class KernelEvents {
     else if (kind === KernelEventKind.destroy) applier.expectations.noteEnded(expectation);
   }
 
-  /**
-   * A flow left this kernel while another node's, or nobody's, is the truth. Once this node may be carrying traffic that is
-   * the flow's end (rule K8), unless it may have gone with an address (rule K6); before, it is an extension that ran out or somebody's delete,
-   * and the kernel follows the table.
-   */
+  /** An entry has left this kernel while capture is not running. */
   #onDestroyHere(entry: FlowFields, portId: number, value: number): void {
     const { table, applier, foreignDeletes, ownerChanges } = this.#context;
     const slot = table.find(entry);
@@ -157,10 +181,9 @@ export class KernelEvents {
       foreignDeletes.note(portId, 'replicated', entry);
     if (slot < 0) return;
     const isEnd = applier.mode === 'addOnly' && value !== withheld;
-    let flags = table.localFlags(slot);
-    if (isEnd && isSuspectDestroy(entry, portId)) flags |= SlotFlag.needsRestore;
-    else if (isEnd && this.#isOfRow(entry, slot)) flags |= ended;
-    table.setLocalFlags(slot, flags & ~SlotFlag.inKernel);
+    if (isEnd && isSuspectDestroy(entry, portId)) noteSuspectDestroy(table, slot);
+    else if (isEnd && this.#isOfRow(entry, slot)) noteEnded(table, slot);
+    noteAbsent(table, slot);
     const isReplicated = isEnd || (portId !== 0 && ownerChanges.reportDelete(entry));
     if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored', entry);
     table.read(slot, this.#row);
@@ -175,8 +198,8 @@ export class KernelEvents {
   #isOfRow(entry: FlowFields, slot: number): boolean {
     const { table } = this.#context;
     const flags = table.localFlags(slot);
-    if (flags & SlotFlag.inKernel) return true;
+    if (flags & RowFlag.inKernel) return true;
     table.read(slot, this.#row);
-    return (flags & SlotFlag.queued) === 0 && sameReply(this.#row, entry);
+    return (flags & RowFlag.queued) === 0 && sameReply(this.#row, entry);
   }
 }

@@ -4,11 +4,12 @@ import {
   type FlowFields,
   FlowKeyProbe,
 } from '@raftwall/flow-table';
+import { invariant } from '../../base/invariant.ts';
 import { countBy } from '../../base/metrics.ts';
 import type { InjectionMode } from '../../base/ports.ts';
 import type { RecordWriter } from '../data-thread/messages/record-list.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteQueued, noteStillOpen, RowFlag } from '../flows/row-flags.ts';
 import type { GroupContext } from '../group-context.ts';
 import { EntryTimeouts } from '../kernel/entry-timeouts.ts';
 import { ExpectationInjector } from './expectation-injector.ts';
@@ -165,6 +166,7 @@ export class Applier {
 
   /** Everything up to `index` is applied to the table, and its changes are queued. */
   setAppliedIndex(index: number): void {
+    invariant(index >= this.#appliedIndex, 'the log is applied in its order');
     this.#appliedIndex = index;
     this.#checkIdle();
   }
@@ -178,7 +180,7 @@ export class Applier {
 
   /** The kernel has lost a flow that is not over. Unlike `enqueue`, this also works on the active node. */
   restore(slot: number): void {
-    changeFlags(this.#context.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
+    noteStillOpen(this.#context.table, slot);
     if (this.#mode !== 'blocked') this.#enqueue(slot);
   }
 
@@ -216,9 +218,9 @@ export class Applier {
 
   #enqueue(slot: number): void {
     const { table } = this.#context;
-    if (table.localFlags(slot) & SlotFlag.queued) return;
+    if (table.localFlags(slot) & RowFlag.queued) return;
     const queue = table.attributes(slot) & FlowAttribute.master ? this.#related : this.#changed;
-    if (this.#push(queue, slot)) changeFlags(table, slot, SlotFlag.queued);
+    if (this.#push(queue, slot)) noteQueued(table, slot);
   }
 
   #push(queue: RowQueue, slot: number): boolean {

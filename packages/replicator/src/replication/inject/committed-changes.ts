@@ -1,7 +1,29 @@
+/**
+ * The state machine calls this class for each row of a traffic group that a commit creates, changes or removes. It decides whether this kernel
+ * has to follow, and queues the row in the applier if so. The planner chooses the command later.
+ *
+ *   injection mode   a created or changed row                                    a removed row
+ *   active           came from this kernel: only its flags change                is ignored
+ *   standby          is queued                                                   has its entry deleted
+ *   addOnly          is queued, unless this kernel had it in its tenure, or      keeps its entry until this node is a standby again,
+ *                    the commit is from before this daemon started               unless an operator has deleted the flow
+ *   blocked          waits for the resync that follows the next mode             as in `addOnly`
+ *
+ * A tenure is the time for which this kernel has been MASTER since it was last filled from the table (`ended/tenure.ts`).
+ *
+ * Invariants:
+ * - No commit is written back to the kernel that it came from. Its entry may have ended since, and the write would bring the connection back.
+ * - A row that replaces the tuple's earlier connection starts without that connection's flags.
+ *
+ * Example: fw1 is MASTER and active, and proposes a new connection. It loses its quorum, so its mode becomes `addOnly`, and the connection closes.
+ * The quorum returns and commits the create. The row is of fw1's own tenure, so it is not queued, and fw1's next resync deletes it.
+ */
+
 import { type ExpectationFields, type FlowFields, FlowRecord } from '@raftwall/flow-table';
+import { invariant } from '../../base/invariant.ts';
 import type { LocalDisk } from '../../base/ports.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteOwnCommit, noteReplaced, noteStillOpen, RowFlag } from '../flows/row-flags.ts';
 import { isClosedTcp, isOpenTcp } from '../flows/tcp-tracking.ts';
 import type { GroupContext } from '../group-context.ts';
 import { isRenewedElsewhere } from '../kernel/entry-timeouts.ts';
@@ -27,7 +49,6 @@ interface Context
 /** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s, and a commit follows within a second. */
 const expiredSecondsMax = 23;
 
-/** Queues a group's committed changes for this kernel, unless they came from it. */
 export class CommittedChanges {
   readonly #context: Context;
   readonly #row = new FlowRecord();
@@ -37,9 +58,9 @@ export class CommittedChanges {
   }
 
   flowTouched(slot: number): void {
-    // A standby's extension outlasts what the flow has left; only a comparison renews it (rule K14).
-    const { applier, tenure } = this.#context;
-    if (applier.mode === 'active') this.#markOwn(slot, false);
+    // A standby's copy has an extended timeout, which outlasts the row's. So only a resync renews it.
+    const { table, applier, tenure } = this.#context;
+    if (applier.mode === 'active') noteOwnCommit(table, slot, false);
     else if (applier.mode !== 'addOnly') this.#revive(slot);
     else if (!tenure.isOwnEpoch) this.#queue(slot, false);
   }
@@ -48,13 +69,14 @@ export class CommittedChanges {
   flowChanged(slot: number, replaced: boolean): void {
     const { table, applier, tenure } = this.#context;
     const hasHad = applier.mode === 'active' || tenure.covers(table.localIndex(slot));
-    if (hasHad) this.#markOwn(slot, replaced);
+    if (hasHad) noteOwnCommit(table, slot, replaced);
     else this.#queue(slot, replaced);
   }
 
   #queue(slot: number, replaced: boolean): void {
-    const { applier } = this.#context;
-    if (replaced) this.#context.table.setLocalFlags(slot, 0);
+    const { table, applier } = this.#context;
+    invariant(applier.mode !== 'active', 'no commit is written to the kernel that it came from');
+    if (replaced) noteReplaced(table, slot);
     else this.#revive(slot);
     if (!this.#isHistory) applier.enqueue(slot);
   }
@@ -89,7 +111,7 @@ export class CommittedChanges {
     return state.group(group).node !== options.node && appliedIndex() >= appliedBefore;
   }
 
-  /** Rule K8: a kernel that is only added to would keep every flow that has ended since. */
+  /** The commit is from before this daemon started. A MASTER deletes no entries, so it would keep each such flow that has ended since. */
   get #isHistory(): boolean {
     const { applier, appliedIndex, replayedUntil } = this.#context;
     return applier.mode === 'addOnly' && appliedIndex() < replayedUntil();
@@ -99,21 +121,9 @@ export class CommittedChanges {
   #revive(slot: number): void {
     const { table, applier } = this.#context;
     const flags = table.localFlags(slot);
-    if ((flags & SlotFlag.destroyedHere) === 0 && applier.mode !== 'addOnly') return;
+    if ((flags & RowFlag.destroyedHere) === 0 && applier.mode !== 'addOnly') return;
     table.read(slot, this.#row);
     if (!isRenewedElsewhere(this.#row)) return;
-    table.setLocalFlags(slot, flags & ~(SlotFlag.destroyedHere | SlotFlag.inKernel));
-  }
-
-  #markOwn(slot: number, replaced: boolean): void {
-    const { table } = this.#context;
-    const { inKernel, seenInKernel, checksWindows, destroyedHere, needsRestore } = SlotFlag;
-    const own = replaced || !(table.localFlags(slot) & inKernel) ? checksWindows : 0;
-    changeFlags(
-      table,
-      slot,
-      inKernel | seenInKernel | own,
-      destroyedHere | (replaced ? needsRestore : 0),
-    );
+    noteStillOpen(table, slot);
   }
 }

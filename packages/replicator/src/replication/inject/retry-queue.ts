@@ -1,6 +1,6 @@
 import { FlowKeyProbe } from '@raftwall/flow-table';
 import { Alarm } from '../../base/tasks.ts';
-import { SlotFlag } from '../flows/local-flag.ts';
+import { RowFlag } from '../flows/row-flags.ts';
 import type { GroupContext } from '../group-context.ts';
 
 const retryMs = 200;
@@ -47,7 +47,7 @@ export class RetryQueue {
     this.index = Number.POSITIVE_INFINITY;
     for (const [name, row] of this.#rows) {
       const slot = table.findProbe(row.key);
-      if (slot < 0 || table.localFlags(slot) & SlotFlag.inKernel || ++row.tries > triesMax)
+      if (slot < 0 || table.localFlags(slot) & RowFlag.inKernel || ++row.tries > triesMax)
         this.#rows.delete(name);
       else {
         this.index = Math.min(this.index, row.index);

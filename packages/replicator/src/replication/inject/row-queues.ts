@@ -7,7 +7,7 @@ import { RecordReader, RecordWriter } from '../data-thread/messages/record-list.
 import { Reason, RowNote } from '../data-thread/planner/plan-facts.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
 import { KeyQueue } from '../flows/key-queue.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteAbsent, noteDequeued, noteEnded, noteWritten, RowFlag } from '../flows/row-flags.ts';
 import type { GroupContext } from '../group-context.ts';
 import type { RetryQueue } from './retry-queue.ts';
 
@@ -32,7 +32,7 @@ export interface InjectContext
   readonly write: (page: RecordWriter) => Promise<Int32Array>;
 }
 
-const { inKernel, seenInKernel, destroyedHere, needsRestore, queued } = SlotFlag;
+const { inKernel, destroyedHere, queued } = RowFlag;
 const [page, reader] = [new RecordWriter(), new RecordReader()];
 const [key, row] = [new FlowKeyProbe(), new FlowRecord()];
 
@@ -83,7 +83,7 @@ export class RowQueue extends KeyQueue {
     const { table } = this.#context;
     this.shift(key);
     const slot = table.findProbe(key);
-    if (slot >= 0 && this.#reason === Reason.changed) changeFlags(table, slot, 0, queued);
+    if (slot >= 0 && this.#reason === Reason.changed) noteDequeued(table, slot);
     return slot;
   }
 
@@ -98,13 +98,12 @@ export class RowQueue extends KeyQueue {
 
   #onResult(slot: number, result: number): void {
     const { table, retries, mode } = this.#context;
-    if (result === WriteResult.taken)
-      changeFlags(table, slot, inKernel | seenInKernel, destroyedHere | needsRestore);
-    else changeFlags(table, slot, 0, inKernel);
+    if (result === WriteResult.taken) noteWritten(table, slot);
+    else noteAbsent(table, slot);
     if (result === WriteResult.later || result === -Errno.eexist) retries.add(slot);
     // The active node's kernel has given the NAT port to another flow of the table. The next resync deletes this row.
     else if (result === WriteResult.replyInUse && mode() === 'active' && table.findRival(slot) >= 0)
-      changeFlags(table, slot, seenInKernel | destroyedHere);
+      noteEnded(table, slot);
   }
 }
 

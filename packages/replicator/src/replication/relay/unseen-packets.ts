@@ -1,7 +1,7 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import type { Capture } from '../capture/capture.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteKeptIdle, noteUsedAgain, RowFlag } from '../flows/row-flags.ts';
 import { hasUnacknowledgedData, isOpenTcp } from '../flows/tcp-tracking.ts';
 import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -43,7 +43,7 @@ export class UnseenPackets {
     const seconds = applier.timeouts.rearmedSeconds(row);
     if (isOpenTcp(entry)) {
       if (!this.#hasShortenedTimeout(slot, row, entry, seconds)) return;
-      table.setLocalFlags(slot, table.localFlags(slot) | SlotFlag.keptIdle);
+      noteKeptIdle(table, slot);
       applier.note('movedAway', slot);
     } else if (entry.protocol !== Protocol.udp || !(entry.status & ConntrackStatus.assured)) return;
     // A standby reports a stream's packets with its next resync, so the last ones are lost with it.
@@ -68,10 +68,10 @@ export class UnseenPackets {
   ): boolean {
     const { table } = this.#context;
     if (Math.abs(row.timeoutSeconds - entry.timeoutSeconds) > driftSecondsMax) {
-      table.setLocalFlags(slot, table.localFlags(slot) & ~SlotFlag.keptIdle);
+      noteUsedAgain(table, slot);
     }
     if (entry.timeoutSeconds >= expiringSeconds) return false;
-    const isUnused = (table.localFlags(slot) & SlotFlag.keptIdle) !== 0;
+    const isUnused = (table.localFlags(slot) & RowFlag.keptIdle) !== 0;
     return hasUnacknowledgedData(entry) || (!isUnused && wholeSeconds > 2 * expiringSeconds);
   }
 
@@ -82,13 +82,13 @@ export class UnseenPackets {
   #awaitReport(slot: number, row: FlowFields, entry: FlowFields): void {
     const { table, capture, applier } = this.#context;
     if (Math.abs(row.timeoutSeconds - entry.timeoutSeconds) > 2 * movedSecondsMin)
-      changeFlags(table, slot, 0, SlotFlag.keptIdle);
+      noteUsedAgain(table, slot);
     const isDue =
       entry.status & ConntrackStatus.sourceNat &&
       isTimed(entry) &&
       entry.timeoutSeconds < dumpSecondsMax;
-    if (!isDue || table.localFlags(slot) & SlotFlag.keptIdle) return;
-    changeFlags(table, slot, SlotFlag.keptIdle);
+    if (!isDue || table.localFlags(slot) & RowFlag.keptIdle) return;
+    noteKeptIdle(table, slot);
     applier.note('expiring', slot);
     entry.timeoutSeconds += graceSeconds;
     capture.touch(entry);

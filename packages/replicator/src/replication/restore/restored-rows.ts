@@ -11,8 +11,8 @@ import type { NodeContext } from '../../cluster/log/node-context.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { sameKey, sameReply } from '../flows/flow-place.ts';
 import { isClosingTcp } from '../flows/flow-progress.ts';
-import { SlotFlag } from '../flows/local-flag.ts';
 import { copyOfFlow } from '../flows/packed-flows.ts';
+import { noteReplaced, RowFlag } from '../flows/row-flags.ts';
 import { checksWindows } from '../flows/tcp-tracking.ts';
 import type { Applier } from '../inject/applier.ts';
 import { isEstablishedTcp } from '../kernel/entry-timeouts.ts';
@@ -120,7 +120,7 @@ export class RestoredRows implements RestoreRecord {
   #queue(slot: number): void {
     const { table, applierOf } = this.#dependencies;
     const row = this.#row;
-    if (table.localFlags(slot) & SlotFlag.seenInKernel) return;
+    if (table.localFlags(slot) & RowFlag.seenInKernel) return;
     table.read(slot, row);
     const applier = applierOf(row);
     if (applier === undefined) return;
@@ -140,7 +140,7 @@ export class RestoredRows implements RestoreRecord {
     const { state, table, applierOf } = this.#dependencies;
     for (const stored of state.expectations.values()) {
       const master = table.find(stored.master);
-      if (master < 0 || !(table.localFlags(master) & SlotFlag.inKernel)) continue;
+      if (master < 0 || !(table.localFlags(master) & RowFlag.inKernel)) continue;
       const expectation = new ExpectationRecord().copyFrom(stored);
       expectation.timeoutSeconds -= this.outageSeconds;
       table.read(master, this.#row);
@@ -161,7 +161,7 @@ export class RestoredRows implements RestoreRecord {
       if (slot >= 0) table.read(slot, row);
       if (slot < 0 || !sameReply(row, entry) || (isClosingTcp(row) && !isClosingTcp(entry))) {
         ended.push(copyOfFlow(entry));
-        if (slot >= 0) table.setLocalFlags(slot, 0);
+        if (slot >= 0) noteReplaced(table, slot);
       } else if (row.attributes & FlowAttribute.mark && row.mark !== entry.mark)
         marked.push(copyOfFlow(row));
     });

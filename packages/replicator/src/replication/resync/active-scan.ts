@@ -8,7 +8,7 @@ import { PendingKind } from '../capture/pending-flows.ts';
 import { Reason } from '../data-thread/planner/plan-facts.ts';
 import { entryDifference } from '../flows/flow-difference.ts';
 import { sameKey } from '../flows/flow-place.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteMissed, RowFlag } from '../flows/row-flags.ts';
 import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { GroupContext } from '../group-context.ts';
 import { isEstablishedTcp, isTimed } from '../kernel/entry-timeouts.ts';
@@ -113,10 +113,10 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     const mayLive = (): boolean =>
       !this.#isOverdue || (room.shortage !== null && isEstablishedTcp(this.row));
     if (revoked.has(this.row)) this.#gone.add(this.row);
-    else if (!(flags & SlotFlag.seenInKernel) && mayLive()) applier.restore(slot);
-    else if (flags & (SlotFlag.missedOnce | SlotFlag.destroyedHere)) this.#gone.add(this.row);
+    else if (!(flags & RowFlag.seenInKernel) && mayLive()) applier.restore(slot);
+    else if (flags & (RowFlag.missedOnce | RowFlag.destroyedHere)) this.#gone.add(this.row);
     else {
-      changeFlags(table, slot, SlotFlag.missedOnce);
+      noteMissed(table, slot);
       this.isUnfinished = true;
     }
   }

@@ -3,7 +3,7 @@ import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import { entryDifference } from '../flows/flow-difference.ts';
 import { sameReply } from '../flows/flow-place.ts';
 import { stageOf } from '../flows/flow-progress.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteAbsent, noteDeleteDue, RowFlag } from '../flows/row-flags.ts';
 import { isStray } from '../flows/stray-entry.ts';
 import { checksWindows, isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { GroupContext } from '../group-context.ts';
@@ -31,7 +31,7 @@ export class Inspection extends Scan<Context> {
       ? isStray(entry, row) && stageOf(entry) !== TcpState.synSent
       : timeouts.isEarlierUse(entry, row) || !sameReply(entry, row);
     // In a tenure, an entry that has followed the row's is the later one.
-    if (isOther && !this.#hasLeft(this.flagsBefore)) changeFlags(table, slot, 0, SlotFlag.inKernel);
+    if (isOther && !this.#hasLeft(this.flagsBefore)) noteAbsent(table, slot);
     // In a split brain, some of the packets pass the other MASTER.
     if (endsExtensions && checksWindows(entry)) applier.note('movedAway', slot);
     if (isOutdated) return;
@@ -65,15 +65,14 @@ export class Inspection extends Scan<Context> {
     this.counts.created += 1;
     this.found.add(DifferenceKind.missing, this.row);
     const hasLeft = !hasEvent && this.#hasLeft(table.localFlags(slot));
-    changeFlags(table, slot, hasLeft ? SlotFlag.destroyedHere : 0, SlotFlag.inKernel);
+    noteAbsent(table, slot);
+    if (hasLeft) noteDeleteDue(table, slot);
   }
 
   /** The kernel lacks the row's connection. Whether it has ended here, and so must not be written again. */
   #hasLeft(flags: number): boolean {
-    const wasInKernel = (flags & (SlotFlag.inKernel | SlotFlag.destroyedHere)) !== 0;
-    return (
-      wasInKernel && !(flags & SlotFlag.needsRestore) && this.context.tenure.hasEnded(this.row)
-    );
+    const wasInKernel = (flags & (RowFlag.inKernel | RowFlag.destroyedHere)) !== 0;
+    return wasInKernel && !(flags & RowFlag.needsRestore) && this.context.tenure.hasEnded(this.row);
   }
 
   /** Each kernel expires a closed connection at its own time, which is no difference. */

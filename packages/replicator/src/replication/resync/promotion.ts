@@ -1,7 +1,7 @@
 import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
 import { TimeSlice } from '../../base/time-slice.ts';
 import type { Capture } from '../capture/capture.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteLiberal, noteRestoring, RowFlag } from '../flows/row-flags.ts';
 import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
 import type { Resync } from './resync.ts';
@@ -52,9 +52,9 @@ export class Promotion {
   onDemoted(): Promise<void> {
     const { table, applier } = this.#context;
     return this.#visitRows((slot) => {
-      const checksWindows = table.localFlags(slot) & SlotFlag.checksWindows;
+      const checksWindows = table.localFlags(slot) & RowFlag.checksWindows;
       if (!checksWindows || applier.mode === 'active' || !this.#context.isOwnRow(slot)) return;
-      changeFlags(table, slot, 0, SlotFlag.checksWindows);
+      noteLiberal(table, slot);
       applier.note('movedAway', slot);
     });
   }
@@ -153,7 +153,7 @@ export class Promotion {
   #prepare(slot: number): void {
     const { table, applier } = this.#context;
     if (this.#restoreMarked(slot)) return;
-    const hasEntered = table.localFlags(slot) & (SlotFlag.inKernel | SlotFlag.destroyedHere);
+    const hasEntered = table.localFlags(slot) & (RowFlag.inKernel | RowFlag.destroyedHere);
     if (!hasEntered && this.#context.isOwnRow(slot)) applier.enqueue(slot);
   }
 
@@ -161,8 +161,8 @@ export class Promotion {
   #restoreMarked(slot: number): boolean {
     const { table, applier } = this.#context;
     const flags = table.localFlags(slot);
-    if ((flags & SlotFlag.needsRestore) === 0 || !this.#context.isOwnRow(slot)) return false;
-    table.setLocalFlags(slot, flags & ~(SlotFlag.needsRestore | SlotFlag.inKernel));
+    if ((flags & RowFlag.needsRestore) === 0 || !this.#context.isOwnRow(slot)) return false;
+    noteRestoring(table, slot);
     applier.enqueue(slot);
     return true;
   }

@@ -12,8 +12,8 @@ import type { TimeSlice } from '../../base/time-slice.ts';
 import type { Capture } from '../capture/capture.ts';
 import { sameKey } from '../flows/flow-place.ts';
 import type { KeyMemory } from '../flows/key-memory.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
 import { isOffloaded } from '../flows/offload.ts';
+import { noteDumped, noteScanned, RowFlag } from '../flows/row-flags.ts';
 import { checksWindows } from '../flows/tcp-tracking.ts';
 import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -57,8 +57,7 @@ export interface ScanContext
   readonly isPartial: boolean;
 }
 
-const { dumped, inKernel, seenInKernel, missedOnce, destroyedHere, needsRestore, queued } =
-  SlotFlag;
+const { dumped, inKernel, missedOnce, destroyedHere, needsRestore, queued } = RowFlag;
 /** A row with more time left can wait for the next full scan. */
 const nearSeconds = 1_200;
 
@@ -235,13 +234,8 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     if (isRowNewer || this.row.attributes & ~entry.attributes & FlowAttribute.master)
       this.digest = null;
     this.digest?.add(entry);
-    // Beside a newer row, the entry may be of the tuple's earlier connection.
-    const found = isRowNewer ? 0 : inKernel | seenInKernel;
-    const windows = checksWindows(entry) ? SlotFlag.checksWindows : 0;
     this.flagsBefore = table.localFlags(slot);
-    // The dump may be older than the entry's delete.
-    const outdated = revoked.has(entry) ? missedOnce : missedOnce | destroyedHere;
-    changeFlags(table, slot, dumped | found | windows, outdated);
+    noteDumped(table, slot, !isRowNewer, checksWindows(entry), revoked.has(entry));
     this.onPair(slot, entry, hasEvent || isRowNewer);
     return true;
   }
@@ -249,7 +243,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   #onRow(slot: number, isDumpWhole: boolean): void {
     const { table, domain, touched, isOver } = this.context;
     this.progress.rows += 1;
-    if (table.localFlags(slot) & dumped) changeFlags(table, slot, 0, dumped);
+    if (table.localFlags(slot) & dumped) noteScanned(table, slot);
     else if (isDumpWhole && !isOver()) {
       this.digest = null;
       table.read(slot, this.row);

@@ -4,7 +4,7 @@ import { plan } from '../data-thread/planner/plan.ts';
 import { Reason, type Role } from '../data-thread/planner/plan-facts.ts';
 import { entryDifference } from '../flows/flow-difference.ts';
 import { KeyQueue } from '../flows/key-queue.ts';
-import { changeFlags, SlotFlag } from '../flows/local-flag.ts';
+import { noteStillOpen, RowFlag } from '../flows/row-flags.ts';
 import { isClosedTcp, isReplied } from '../flows/tcp-tracking.ts';
 import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
@@ -118,7 +118,7 @@ export class StandbyScan extends Scan<Context> {
     await applier.drained();
     while (this.#missing.shift(this.key)) {
       const slot = table.findProbe(this.key);
-      if (slot >= 0 && table.localFlags(slot) & SlotFlag.inKernel) this.counts.created += 1;
+      if (slot >= 0 && table.localFlags(slot) & RowFlag.inKernel) this.counts.created += 1;
       if (this.#missing.count % 1_024 === 0 && slice.isOver) await slice.next();
     }
   }
@@ -127,7 +127,7 @@ export class StandbyScan extends Scan<Context> {
     if (hasEvent || (isClosedTcp(this.row) && !outlives(this.row))) return;
     this.#hasMissing = true;
     this.#missing.push(this.key.set(this.row));
-    changeFlags(this.context.table, slot, 0, SlotFlag.inKernel | SlotFlag.destroyedHere);
+    noteStillOpen(this.context.table, slot);
     this.context.applier.enqueue(slot);
   }
 

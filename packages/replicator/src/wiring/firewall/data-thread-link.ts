@@ -1,3 +1,4 @@
+import { reportBrokenInvariant } from '../../base/invariant.ts';
 import type { ReplicatorOptions } from '../../base/options.ts';
 import { isWitness } from '../../cluster/log/cluster-state.ts';
 import type { BatchCommand } from '../../cluster/log/command.ts';
@@ -131,6 +132,7 @@ export class DataThreadLink {
       events.onEvents(news);
     } else if (news.kind === 'overrun') events.onOverrun(news.times);
     else if (news.kind === 'linked') this.#noteReached(news.to, true);
+    else if (news.kind === 'broken-invariant') reportBrokenInvariant(news.error);
     else this.#send(news.to, news.bytes, news.id);
   }
 

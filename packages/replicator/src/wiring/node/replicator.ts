@@ -41,6 +41,15 @@ export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDepende
     this.parts.departure.reconfigure(this.options.activity);
   }
 
+  /** The kernel may differ from the table after such a defect, and a full resync repairs that. */
+  recoverFrom(brokenInvariant: Error): void {
+    this.dependencies.logger.error(
+      { err: brokenInvariant },
+      'raftwalld has found an internal error, and starts a resync. Please report it with `raftwall bugreport`',
+    );
+    for (const { parts } of this.groups) parts.schedule.request('internal error');
+  }
+
   /** This firewall's addresses that are neither virtual IPs nor presumed to be. */
   get fixedAddresses(): readonly string[] {
     const { addresses, floating } = this.parts.firewall!.ownAddresses.current;

@@ -178,4 +178,5 @@ export type FromDataThread =
   | { readonly kind: 'done'; readonly id: number; readonly result: DataResult | Error }
   /** A message for a firewall to which the data thread has no link. `id` is that of a request, or 0. */
   | { readonly kind: 'send'; readonly to: string; readonly bytes: Uint8Array; readonly id: number }
-  | { readonly kind: 'linked'; readonly to: string };
+  | { readonly kind: 'linked'; readonly to: string }
+  | { readonly kind: 'broken-invariant'; readonly error: Error };

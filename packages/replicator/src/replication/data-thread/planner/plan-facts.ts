@@ -1,7 +1,7 @@
 import type { FlowFields } from '@raftwall/flow-table';
 import type { EntryTimeouts } from '../../kernel/entry-timeouts.ts';
 import type { GroupSettings } from '../messages/channel.ts';
-import type { Pending } from '../records/pending-records.ts';
+import type { Pending } from '../records/pending.ts';
 
 /** Why a flow is brought before the planner. Each names a situation, and none a command. */
 export const Reason = {

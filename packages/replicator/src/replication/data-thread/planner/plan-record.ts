@@ -1,3 +1,27 @@
+/**
+ * Plans the write of a pending record: a connection that the log does not have yet, or not in this state.
+ *
+ * A record is written in every injection mode, so packets may be using the entries that are in its way. And no commit has decided about it, so
+ * it may be late: its connection may have closed, and the tuple or the NAT port may have its next connection. The plan depends on the look-up:
+ *
+ *   the kernel has                           the plan
+ *   nothing                                  Create the entry, unless this MASTER had the connection and has seen it end.
+ *   the key with the same NAT                Bring the entry up to the record (`planSame`).
+ *   the key with other NAT                   Replace the entry only if its connection is over (`mayReplace`), or the active node has decided so.
+ *   another flow with the record's NAT port  The same for that flow (`planOther`).
+ *
+ * A refusal has one of four results. `later`: the sender may repeat the record. `obsolete`: the connection is over. `originalInUse` and
+ * `replyInUse`: another connection has the key or the NAT port, and the active node decides between the two.
+ *
+ * Invariants:
+ * - A close is never written to an entry that may be the tuple's next connection.
+ * - An update never takes an entry back to an earlier TCP state, except to repair a write that raced with a packet.
+ * - The result is never `delete`. An entry goes only when the record's own entry replaces it.
+ *
+ * Example: fw2 is a standby, and has the entry of 10.0.0.5:4000 with the NAT port 5000 in TIME_WAIT. The client uses its port again, and fw1 sends
+ * a record with the NAT port 5001. The first plan is `create`, without a look-up, and the kernel answers EEXIST. The second plan sees the old
+ * entry. Its connection is closed, so the plan is `create` again, and the writer deletes the old entry in the same send.
+ */
 import { FlowAttribute, type FlowFields } from '@raftwall/flow-table';
 import { ConntrackStatus, Protocol, TcpState } from '@raftwall/netlink/constants';
 import { markOf, sameReply } from '../../flows/flow-place.ts';
@@ -14,11 +38,10 @@ import { graceSeconds } from '../../kernel/entry-timeouts.ts';
 import { isInjectable } from '../../kernel/refused-attributes.ts';
 import { repeatMs, WriteResult } from '../messages/peer-message.ts';
 import { covers, phaseOf, supersedes } from '../records/merge.ts';
-import type { Pending } from '../records/pending-records.ts';
+import type { Pending } from '../records/pending.ts';
 import { type Decision, lookUp, nothing, refuse, take } from './decision.ts';
 import type { Found, Known, Role, Wanted } from './plan-facts.ts';
 
-/** The kernel should have a pending record. It is not committed, so an entry yields to it only if that is sure to be over. */
 export function planRecord(wanted: Wanted, found: Found | null, role: Role): Decision {
   const [flow, record] = [wanted.flow, wanted.record!];
   const hasMissedClose = !record.isLocal && !isClosingTcp(flow) && wanted.hasClosedHere === true;
@@ -133,7 +156,8 @@ function standingOf(known: Known, entry: FlowFields): 'over' | 'new' | 'logged' 
   const isClosed = record.phase === TcpState.lastAck;
   if (!sameReply(known.recordFlow, entry)) {
     // The record is of the tuple's next connection, unless it is a late report of an earlier one.
-    const isReport = record.source === 'peer' && record.entry === 'missing' && !record.followsClose;
+    const isReport =
+      record.source === 'peer' && record.entry === 'missing' && record.predecessor === 'none';
     return isReport && (isClosed || !supersedes(known.recordFlow, entry)) ? 'logged' : 'over';
   }
   if (isClosed) return 'over';
@@ -222,10 +246,10 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
 /** A flow without a generation may be the older one. A claim has one, even if its commit came with it. */
 function mayReplace(
   flow: FlowFields,
-  { isLogged, followsClose, source }: Pending,
+  { isLogged, predecessor, source }: Pending,
   entry: FlowFields,
 ): boolean {
-  if (!isLogged || source === 'claim') return followsClose || supersedes(flow, entry);
+  if (!isLogged || source === 'claim') return predecessor === 'closed' || supersedes(flow, entry);
   // A standby that forwards has found it, and would lose it to the closed one.
   return !isReplied(entry) || (source === 'peer' && isOpenTcp(flow) && isClosedTcp(entry));
 }

@@ -1,3 +1,27 @@
+/**
+ * Plans the write of a row: a committed flow that the kernel should have.
+ *
+ * A row can be older than the kernel's entry, because the log is about a second behind the packets. So the plan first asks which of the two is
+ * the later connection. `role.events` says how that can be known:
+ * - `complete`: no event was lost since the last resync. Every connection that packets have made here is then a pending record, or a new entry
+ *   that is not replicated yet (`isNew`). Any other entry is older than the row.
+ * - `lost` or `losing`: packets may have made an entry that the data thread does not know. Such an entry checks TCP windows, and a copy does
+ *   not. It wins if it has had a packet since the row's connection began (`keepIfLater`).
+ *
+ * The injection mode then decides what an older entry has to do:
+ *
+ *   standby  The kernel follows the table. The entry is updated or replaced. If packets pass here too, their progress is reported instead.
+ *   addOnly  This firewall is MASTER, and not active yet. It keeps each entry that its packets may need (`masterKeeps`).
+ *   active   The kernel is authoritative. A row only creates an entry that is missing.
+ *
+ * Invariants:
+ * - A record that is newer than the row decides the entry, and the row writes nothing (`isRecordNewer`).
+ * - A closed row is never written over a handshake of the last second, which is the tuple's next connection.
+ * - On the active node, a row never replaces an entry.
+ *
+ * Example: fw1 commits a connection that fw2 has had as a record for a second. The commit covers the record, and the row comes up with the
+ * reason `missing`. The record is still there, so the plan is `none`. If the record was lost on its way, the plan is `create`.
+ */
 import type { FlowFields } from '@raftwall/flow-table';
 import { Protocol, TcpState } from '@raftwall/netlink/constants';
 import { flowDifference } from '../../flows/flow-difference.ts';
@@ -19,10 +43,6 @@ import { type Decision, lookUp, nothing, refuse, report, take } from './decision
 import { type Found, type Known, Reason, type Role, RowNote, type Wanted } from './plan-facts.ts';
 import { isNextHandshake } from './plan-record.ts';
 
-/**
- * The kernel should have the row. While events are complete, each connection that packets have made here is a pending record or a new
- * entry. Any other entry is older than the row, and yields to it.
- */
 export function planRow(row: Wanted, found: Found | null, role: Role): Decision {
   const { flow, reason } = row;
   const { mode, events } = role;

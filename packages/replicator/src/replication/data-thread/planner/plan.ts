@@ -1,4 +1,19 @@
-import assert from 'node:assert/strict';
+/**
+ * The planner chooses every command that raftwall sends to a kernel for a flow. It is a pure function of three things:
+ * - `wanted`: a flow, and the reason why it comes up (`plan-facts.ts`).
+ * - `found`: the entries that are in its way, or null before a look-up.
+ * - `role`: this firewall's injection mode, and how far it can trust its events.
+ *
+ * The reason selects the file: `plan-record.ts` for a pending record, `plan-row.ts` for a row, `plan-move.ts` when a row's packets change their
+ * firewall, and `plan-end.ts` for an entry without a row. docs/internals/data-thread.md has all cases in one table.
+ *
+ * Invariants:
+ * - A plan asks for one look-up at most. With `found`, it always decides.
+ * - `delete` is only for a flow without a row, or for an operator's order. A record or a row removes an entry only by a `create` that replaces it.
+ * - While injection is blocked, only records and orders are written.
+ * - The active node's kernel is authoritative, so no row replaces or deletes an entry there.
+ */
+import { invariant } from '../../../base/invariant.ts';
 import { WriteResult } from '../messages/peer-message.ts';
 import { type Decision, refuse, take } from './decision.ts';
 import { planEnd } from './plan-end.ts';
@@ -12,15 +27,34 @@ declare const planned: unique symbol;
 /** Only `plan` can make one, and `FlowBatch` sends nothing else to the kernel. */
 export type Command = Decision & { readonly [planned]: true };
 
-/**
- * Chooses every command for a flow. It is pure, and docs/internals/data-thread.md has its cases in one table.
- *
- * @param found null at first. Most flows need no look-up, and the others get the action `look-up`.
- */
+/** @param found null at first. Most flows need no look-up, and the others get the action `look-up`. */
 export function plan(wanted: Wanted, found: Found | null, role: Role): Command {
   const decision = decide(wanted, found, role);
-  assert(found === null || decision.action !== 'look-up', 'an entry is looked up twice');
+  checkDecision(decision, wanted, found, role);
   return decision as Command;
+}
+
+function checkDecision(
+  { action }: Decision,
+  { reason }: Wanted,
+  found: Found | null,
+  { mode }: Role,
+): void {
+  if (action === 'none' || reason >= Reason.delete) return;
+  if (action === 'look-up') {
+    invariant(found === null, 'a plan asks for one look-up at most');
+    return;
+  }
+  invariant(action !== 'mark', 'only an order sets a mark alone');
+  invariant(action !== 'delete' || reason >= Reason.closed, 'only a flow without a row is deleted');
+  if (reason === Reason.pending) return;
+  invariant(mode !== 'blocked', 'no row is written while injection is blocked');
+  const removesEntry =
+    action === 'delete' || (action === 'create' && Boolean(found?.same ?? found?.other));
+  invariant(
+    mode !== 'active' || !removesEntry,
+    "no row removes an entry from the active node's kernel",
+  );
 }
 
 function decide(wanted: Wanted, found: Found | null, role: Role): Decision {

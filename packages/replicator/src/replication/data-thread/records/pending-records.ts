@@ -7,75 +7,11 @@ import {
   OperationKind,
   PROBE_WORDS_MAX,
 } from '@raftwall/flow-table';
-import { TcpState } from '@raftwall/netlink/constants';
 import { KernelEventKind } from '../../../base/ports.ts';
-import { WriteResult } from '../messages/peer-message.ts';
 import type { RecordWriter } from '../messages/record-list.ts';
 import { type Merged, merge, phaseOf, type Version } from './merge.ts';
+import { Pending } from './pending.ts';
 import { RecordSet } from './record-set.ts';
-
-/** A connection of which this node knows more than the log, or did a moment ago. Its flow is packed in `PendingRecords`. */
-export class Pending {
-  readonly hash: number;
-  readonly group: number;
-  readonly generation: number;
-  /** -1 once it is removed. */
-  cell: number;
-  /** Its neighbours in the order of age. */
-  older: Pending | undefined = undefined;
-  newer: Pending | undefined = undefined;
-  revision = 0;
-  phase = 0;
-  /** The log has created this connection, so its later operations on the key are of this connection too. */
-  isLogged: boolean;
-  /** As far as the log has them. An update has only the attributes that have changed. */
-  loggedPhase = 0;
-  loggedRevision = -1;
-  /** The log has all of the record. */
-  isCovered = false;
-  /** `partial`: present, and about to be looked up. `deleted`: the connection has ended in this kernel, which forwards. */
-  entry: 'missing' | 'partial' | 'present' | 'deleted' = 'missing';
-  /** Who opened it, which decides the entries that it may displace. */
-  source: 'peer' | 'active' | 'claim' = 'peer';
-  /** It has replaced a record whose close the kernel may still lack. */
-  followsClose = false;
-  /** The active node has sent it, or the uncommitted record that it has replaced. So a create may be committed even after an election. */
-  isProposed = false;
-  /** Packets have used its entry here. */
-  isLocal = false;
-  /** It waits in `YoungConnections`. */
-  isYoung = false;
-  /** It is unwritten, and the writer has had no time for it in an earlier turn. */
-  isBacklog = false;
-  /** Of the last write, here or for a held reply. */
-  result: number = WriteResult.later;
-  /** The last epoch whose active node has got the connection, and the last that has got all of the record. */
-  openedIn = 0;
-  reportedIn = 0;
-  changedAtMs = 0;
-  /** When it is repeated or, if it is covered, removed. */
-  dueMs = 0;
-
-  constructor(hash: number, cell: number, group: number, generation: number) {
-    this.hash = hash;
-    this.cell = cell;
-    this.group = group;
-    this.generation = generation;
-    this.isLogged = generation === 0;
-  }
-
-  get isRemoved(): boolean {
-    return this.cell < 0;
-  }
-
-  /** The log lacks something again. */
-  noteChange(nowMs: number, repeatMs: number): void {
-    this.isCovered = false;
-    this.reportedIn = 0;
-    this.changedAtMs = nowMs;
-    this.dueMs = nowMs + repeatMs;
-  }
-}
 
 /** Beyond it the oldest records are dropped, and left to a resync. */
 export const pendingMax = 65_536;
@@ -124,13 +60,14 @@ export class PendingRecords {
   add(key: FlowKeyProbe, group: number, { flow, generation, revision }: Version): Pending {
     const earlier = this.find(key);
     if (earlier !== undefined) this.remove(earlier);
-    const record = new Pending(key.hash, this.#free.pop() ?? this.#newCell(), group, generation);
+    const record = new Pending(
+      key.hash,
+      this.#free.pop() ?? this.#newCell(),
+      group,
+      generation,
+      earlier,
+    );
     record.revision = revision;
-    record.isProposed = earlier?.isProposed === true && !earlier.isLogged;
-    record.followsClose =
-      earlier?.entry === 'missing'
-        ? earlier.followsClose
-        : earlier?.entry === 'present' && earlier.phase > TcpState.established;
     this.#chained[record.cell] = this.#buckets[key.hash & this.#mask]!;
     this.#buckets[key.hash & this.#mask] = record.cell + 1;
     this.#byCell[record.cell] = record;
@@ -174,10 +111,8 @@ export class PendingRecords {
 
   store(record: Pending, flow: FlowFields): void {
     const key = this.#probe.load(this.#keys, record.cell * PROBE_WORDS_MAX);
-    const phase = phaseOf(flow);
-    assert(phase >= record.phase, 'a connection goes back within its generation');
     this.#flows.set(record.cell, OperationKind.create, key, flow);
-    record.phase = phase;
+    record.notePhase(phaseOf(flow));
   }
 
   remove(record: Pending): void {
@@ -198,7 +133,7 @@ export class PendingRecords {
     this.unsent.delete(record);
     this.gathered.delete(record);
     record.cell = -1;
-    record.isBacklog = false;
+    record.queue = 'current';
   }
 
   /** Oldest first. `visit` may remove its record. */
