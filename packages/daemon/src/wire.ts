@@ -149,6 +149,8 @@ class WiredNode implements RunningNode {
       listener: member,
     });
     await this.#startRenewal();
+    // Nothing is awaited between the start of Raft and that of the member, which would miss the calls of that time.
+    const drainStore = await DrainMarker.open(dataDir, await bootOf(host));
     const operator = new OperatorParts(wiring, member, host, this.#drift);
     this.#operator = operator;
     const tcp = await openTransport(wiring, { member, store: log }, host, operator);
@@ -167,7 +169,6 @@ class WiredNode implements RunningNode {
     const shared = new SharedState({ member, host, running, rules, logger: wiring.logger });
     this.#shared = shared;
     wiring.stops.push(() => Promise.all([this.#running.stop(), shared.sets.stop()]));
-    const drainStore = await DrainMarker.open(dataDir, await bootOf(host));
     await member.start(consensus, drainStore.startsDrained && host !== null);
     this.#member = member;
     checkpointer.start({

@@ -19,13 +19,7 @@ export function surveyChecks({ nodes }: SurveyReport, status: NodeStatus): Findi
   const gap = comparisonGap(nodes, status);
   const silent = nodes
     .filter(({ answered }) => !answered)
-    .map(({ node }) =>
-      failed('check-skipped', 'survey', {
-        found: `${node} did not report its settings`,
-        meaning: 'it was not compared',
-        remedy: `check that raftwalld runs on ${node}`,
-      }),
-    );
+    .map(({ node }) => silenceOf(node, status));
   const named = nodes.map(({ node }) => node).join(', ');
   const facts = [...new Set(nodes.flatMap((it) => Object.keys(it.facts)))];
   const scopeOf = (prefix: string): string =>
@@ -43,6 +37,21 @@ export function surveyChecks({ nodes }: SurveyReport, status: NodeStatus): Findi
     ...orOk('members.survey', silent, `all members reported their settings: ${named}`),
     ...passed,
   ];
+}
+
+/** During an upgrade, a member of the other release does not know the request. */
+function silenceOf(node: string, status: NodeStatus): Finding {
+  const { reachable, version } = status.members.find(({ id }) => id === node) ?? {};
+  if (reachable && version && version !== status.version)
+    return skipped(
+      'members.survey',
+      `${node} was not asked for its settings, because it runs ${version}`,
+    );
+  return failed('check-skipped', 'survey', {
+    found: `${node} did not report its settings`,
+    meaning: 'it was not compared',
+    remedy: `check that raftwalld runs on ${node}`,
+  });
 }
 
 /** Why a comparison without a problem has not passed; null if it has. */

@@ -16,7 +16,7 @@ export function verifyText(whole: VerifyReport): string {
     it.node,
     ...(it.answered
       ? [it.kernelIgnored ? ignoredText : countsText(it), tableText(it)]
-      : ['did not answer', '-']),
+      : [it.skippedVersion ? 'skipped' : 'did not answer', '-']),
     ...(isRouted ? [String(it.traffic?.tcpFlows ?? '-')] : []),
   ]);
   const heading = ['NODE', 'KERNEL', 'TABLE', ...(isRouted ? ['TCP FLOWS CARRIED'] : [])];
@@ -81,9 +81,12 @@ function differenceText({ place, kind, attributes, flow }: Difference): string {
 }
 
 function verdict({ equal, nodes, reference, rangesCompared }: VerifyReport): string {
-  if (equal) return 'equal';
+  const skipped = nodes.flatMap(({ node, skippedVersion }) =>
+    skippedVersion ? `${node} was skipped, because it runs ${skippedVersion}` : [],
+  );
+  if (equal) return ['equal', ...skipped].join('; ');
   const silent = nodes
-    .filter(({ answered }) => !answered)
+    .filter(({ answered, skippedVersion }) => !answered && !skippedVersion)
     .map(
       ({ node, connectionError }) =>
         `${node} did not answer${connectionError ? ` (${connectionError})` : ''}`,

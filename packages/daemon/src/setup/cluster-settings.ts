@@ -64,7 +64,7 @@ export function sharedSections(config: DaemonConfig): SharedSections {
   const { node, peers, api, log, cluster, capture, ...rest } = writtenConfig(config) as Section;
   const { members, pathChecks = 'move', ...shared } = cluster as Section;
   const { gatherMs, ...sharedCapture } = capture as Section;
-  // The default is left out, or `join` of release 0.5.0 would write it into the new firewall's file.
+  // Release 0.6.0 leaves the default out, and the sections of both releases are compared.
   return {
     cluster: { ...shared, ...(pathChecks !== 'move' && { pathChecks }) },
     capture: sharedCapture,

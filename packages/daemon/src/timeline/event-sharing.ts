@@ -36,7 +36,7 @@ const timelineCopies = topic<Batch, string>(
 
 /** The batches share the member link with the flows. */
 const batch = { bytesMax: 64 * 1024, pauseMs: 100 } as const;
-/** A member that is starting has no answer yet, and one of release 0.5.0 never has. */
+/** A member that is starting has no answer yet. */
 const retryMs = { min: 250, max: 30_000 } as const;
 const newsMax = 1_000;
 

@@ -47,11 +47,6 @@ describe('M7: interfaces with other names', () => {
     expect(await problemsOf(firewall(rules, old), firewall(rules, ['eth1', 'eth0']))).toEqual([]);
   });
 
-  it.each(directed)('`%s` is equal on a firewall of release 0.5.0', async (rules) => {
-    const fixed = { ...firewall(rules, old), keepsNames: true };
-    expect(await problemsOf(firewall(rules, renamed), fixed)).toEqual([]);
-  });
-
   it.each(directed)('`%s` differs if the names are swapped or copied', async (rules) => {
     const model = firewall(rules, old);
     expect(await worst(model, firewall(rules, renamed, [renamed[1], renamed[0]]))).toBe(ERROR);
@@ -96,7 +91,6 @@ describe('M7: interfaces with other names', () => {
   const naming = namingOf(
     [old, renamed].map((it, at) => ({
       id: `fw${at + 1}`,
-      isFixed: false,
       places: placesOf(it),
       wildcards: [],
     })),
@@ -142,8 +136,8 @@ describe('M7: the matching of interfaces', () => {
     ],
   ])('%s', (_, model, own, expected) => {
     const { renames } = namingOf([
-      { id: 'b', isFixed: false, places: own, wildcards: [] },
-      { id: 'a', isFixed: false, places: model, wildcards: [] },
+      { id: 'b', places: own, wildcards: [] },
+      { id: 'a', places: model, wildcards: [] },
     ]);
     expect(Object.fromEntries(renames.get('b') ?? [])).toEqual(expected);
   });

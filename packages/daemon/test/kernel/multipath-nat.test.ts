@@ -84,7 +84,7 @@ describe('M4: an exposed route', () => {
 
   it.each<[string, Profile['multipath'], string[]]>([
     ['equal hashes', good, []],
-    ['release 0.5.0', undefined, []],
+    ['a member without such facts', undefined, []],
     ['a random seed', { ...good, [SEED]: '0' }, ['hash']],
     ['another seed', { ...good, [SEED]: '8' }, ['hash']],
     ['another policy', { ...good, [policy]: '3' }, ['hash']],

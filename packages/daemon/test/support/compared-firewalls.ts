@@ -26,8 +26,6 @@ export interface Firewall extends RulesetTexts {
   readonly lacksViews?: boolean;
   /** By interface: its networks and VIPs. They replace the default interfaces. */
   readonly places?: Links['networks'];
-  /** As release 0.5.0 does. */
-  readonly keepsNames?: boolean;
 }
 
 export const listed = (script: string): string =>
@@ -49,14 +47,13 @@ export async function problemsOf(...firewalls: readonly Firewall[]) {
   const naming = namingOf(
     firewalls.map((it, at) => ({
       id: `fw${at + 1}`,
-      isFixed: it.keepsNames ?? false,
       places: it.places ?? {},
       wildcards: wildcardsOf(it),
     })),
   );
   const profileOf = async (firewall: Firewall, at: number, peers: readonly Links[]) => {
     const { ignore = [], withVips = [], isDirector = false } = firewall;
-    const names = new InterfaceNames(firewall.keepsNames ? undefined : naming, `fw${at + 1}`);
+    const names = new InterfaceNames(naming, `fw${at + 1}`);
     const normalizer = new Normalizer({ addresses: ['192.0.2.11'], ignore }, names);
     const tables = await inSlices(normalizer.tables(await inSlices(tablesOf(firewall, []))));
     const networks = names.byInterface(

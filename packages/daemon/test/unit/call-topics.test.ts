@@ -15,7 +15,7 @@ import { linkedCalls } from '../support/linked-calls.ts';
 
 const profile = { profile: emptyProfile, digest: 'a', wallClockMs: 5 };
 
-/** A request and an answer of each topic, with the texts that release 0.5.0 sends and expects. */
+/** A request and an answer of each topic, with the texts that release 0.6.0 sends and expects. */
 const released = [
   ['committed-flows', committedFlows, undefined, '0', 0],
   ['order-result 7 fw1', orderResult, ['7', 'fw1'], '{"kind":"silent"}', { kind: 'silent' }],
@@ -45,7 +45,7 @@ const released = [
   ],
 ];
 
-describe('calls keep the protocol of release 0.5.0', () => {
+describe('calls keep the protocol of release 0.6.0', () => {
   it.each(released)('%s', async (requestText, topic, request, answerText, answer) => {
     const sent: Uint8Array[] = [];
     const [fw1, fw2] = linkedCalls(['fw1', 'fw2'], { sent });

@@ -13,7 +13,6 @@ type GroupsFault = PathFault & { readonly groups: readonly string[] };
 
 /** What a node reports of itself to each member that is connected to it. It bypasses the log, so it needs no quorum. */
 export interface Report {
-  /** Release 0.2.0 lacks it. */
   readonly version?: string;
   /** The digest of the rules and settings that members compare. */
   readonly profile?: string | undefined;

@@ -265,7 +265,7 @@ export class Admin implements AdminPort {
 
   async survey(): Promise<SurveyReport> {
     await this.#requireQuorum();
-    const report = await throughLog(this.#node.parts.survey.run());
+    const report = await this.#node.parts.survey.run();
     await this.#sources?.comparison?.compareNow();
     return report;
   }

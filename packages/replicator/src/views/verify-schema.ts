@@ -24,6 +24,11 @@ const NodeSchema = Type.Object({
       description: 'Why it did not answer, if it is unreachable.',
     }),
   ),
+  skippedVersion: Type.Optional(
+    Type.String({
+      description: 'It did not answer because it runs this other release. `equal` ignores it.',
+    }),
+  ),
   // Only in a routed cluster.
   traffic: Type.Optional(TrafficField),
   missing: Type.Number({ description: 'Flows that the table has and the kernel lacks.' }),

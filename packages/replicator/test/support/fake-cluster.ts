@@ -33,12 +33,7 @@ import type {
 } from '../../src/base/ports.ts';
 import { decodePeerMessage, PeerMessageKind } from '../../src/cluster/calls/messages.ts';
 import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
-import {
-  type Command,
-  CommandKind,
-  decodeCommand,
-  encodeCommand,
-} from '../../src/cluster/log/command.ts';
+import { type Command, decodeCommand, encodeCommand } from '../../src/cluster/log/command.ts';
 import { ReplicatedStateMachine } from '../../src/cluster/log/state-machine.ts';
 import { Replicator, Witness } from '../../src/wiring/node/replicator.ts';
 import { FakeArrivals } from './fake-arrivals.ts';
@@ -127,8 +122,6 @@ export class FakeNode implements Consensus {
   #connected = true;
   /** What it proposes reaches the log, and nothing of the log reaches it. */
   deaf = false;
-  /** It announces the feature level of the previous release. */
-  isOlder = false;
   vrrp: VrrpState = 'BACKUP';
   mastering = false;
   trackFile: 0 | 1 | 2 = 0;
@@ -347,7 +340,7 @@ export class FakeNode implements Consensus {
     await Promise.resolve();
     if (!this.connected || !this.#running) throw new NotLeaderError(null);
     if (this.#cluster.drops(decodeCommand(command))) throw new ProposalDroppedError('by the test');
-    const index = this.#cluster.append(this.isOlder ? withPreviousLevel(command) : command);
+    const index = this.#cluster.append(command);
     if (this.deaf) throw new ProposalUnknownError('this node is deaf');
     return this.outcomes.get(index)!;
   }
@@ -515,12 +508,6 @@ export class FakeNode implements Consensus {
       },
     };
   }
-}
-
-function withPreviousLevel(data: Uint8Array): Uint8Array {
-  const command = decodeCommand(data);
-  if (command.kind !== CommandKind.member) return data;
-  return encodeCommand({ ...command, featureLevel: command.featureLevel - 1 });
 }
 
 /** Three nodes, the first of which is MASTER and active. */

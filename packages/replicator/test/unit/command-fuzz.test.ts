@@ -28,27 +28,14 @@ async function commandsOfAllKinds(): Promise<readonly Uint8Array[]> {
   for (let sport = 1; sport <= 20; sport += 1) cluster.node('fw1').kernel.born(flowOf({ sport }));
   await cluster.clock.advance(30_000);
   const request = '0123456789abcdef';
-  const bytes = new Uint8Array(40).fill(7);
-  const counts = { missing: 1, extra: 2, different: 3 };
   const others = [
     { kind: CommandKind.limit, flowsMax: 2_000_000 },
     { kind: CommandKind.handover, group: 'default', target: 'fw2' },
     { kind: CommandKind.prepare, request: 'a1', group: 'default', targets: ['fw2'] },
     { kind: CommandKind.prepared, request: 'a1', group: 'default', node: 'fw2' },
-    { kind: CommandKind.verify, request, repair: true },
-    {
-      kind: CommandKind.verified,
-      request,
-      node: 'fw1',
-      ...counts,
-      ranges: bytes,
-      differences: bytes,
-    },
-    { kind: CommandKind.compare, request, reference: 'fw1', ranges: bytes, repair: false },
-    { kind: CommandKind.listing, request, isLast: true, rows: bytes },
-    { kind: CommandKind.compared, request, node: 'fw2', ...counts, differences: bytes },
-    { kind: CommandKind.survey, request },
-    { kind: CommandKind.surveyed, request, node: 'fw2', wallClockMs: 1, facts: { a: 'b', c: 'd' } },
+    { kind: CommandKind.verify, request },
+    { kind: CommandKind.question, request, topic: 'hook', nodes: ['fw2'], body: Uint8Array.of(7) },
+    { kind: CommandKind.answer, request, node: 'fw2', body: Uint8Array.of(7) },
   ] as const;
   return [...cluster.log.map(({ data }) => data), ...others.map((it) => encodeCommand(it))];
 }

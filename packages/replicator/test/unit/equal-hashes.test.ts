@@ -1,8 +1,8 @@
-import { FlowKeyProbe, FlowTable, OperationWriter } from '@raftwall/flow-table';
+import { FlowKeyProbe } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
 import { TableComparison } from '../../src/health/verify/table-comparison.ts';
 import { KeyMemory } from '../../src/replication/flows/key-memory.ts';
-import { KeyRanges } from '../../src/replication/flows/key-ranges.ts';
+import { packFlows } from '../../src/replication/flows/packed-flows.ts';
 import { activeCluster } from '../support/fake-cluster.ts';
 import { flowOf, Status } from '../support/flows.ts';
 
@@ -52,13 +52,10 @@ it('a former MASTER hands a flow over although the log has deleted another one w
 
 it('verify reports a missing row although another one with the same hash is deleted meanwhile', async () => {
   const [missing, ended] = collidingPorts().map((it) => flowOf(it));
-  const options = { ranges: new KeyRanges(new Uint8Array(32).fill(255)), index: 1, namedMax: 1 };
-  const comparison = new TableComparison(options, new FlowTable({}, { nowMs: () => 0 }));
-  const page = new OperationWriter();
-  for (const flow of [missing, ended]) page.create(flow);
-  comparison.noteRemoved(ended);
-  comparison.onPage(page.finish());
-  expect((await comparison.finish()).missing).toBe(1);
+  const listings = [[missing, ended], [], [missing]];
+  const readPage = async () => ({ rows: packFlows(listings.shift()), cursor: -1, index: 1 });
+  const found = await new TableComparison(readPage).run('fw1', 'fw2', 2);
+  expect(found.named.map(({ flow }) => flow.originalL4)).toEqual([missing.originalL4]);
 });
 
 it('a memory of keys has at least its capacity of the newest, and at most twice that', () => {

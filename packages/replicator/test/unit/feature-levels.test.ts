@@ -1,4 +1,4 @@
-import { Packr, Unpackr } from 'msgpackr';
+import { Packr } from 'msgpackr';
 import { type ClusterConfig, initialConfig } from 'raft-ts';
 import { describe, expect, it } from 'vitest';
 import { ClusterState } from '../../src/cluster/log/cluster-state.ts';
@@ -10,11 +10,8 @@ import { FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
 const adminOf = ({ replicator }: FakeNode) =>
   new Admin({ vrrpMode: 'follow', transferTimeoutMs: 1_000 }, replicator);
 
-/** A cluster in which these members run the previous release. */
-async function clusterWithOlder(...older: string[]): Promise<FakeCluster> {
-  const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
-  for (const id of older) cluster.node(id).isOlder = true;
-  await cluster.start();
+async function settledCluster(): Promise<FakeCluster> {
+  const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3']).start();
   await cluster.clock.advance(5_000);
   return cluster;
 }
@@ -26,7 +23,7 @@ const raisesOf = (cluster: FakeCluster) =>
 
 describe('feature levels', () => {
   it('the leader raises the level once, when every member has said that it knows it', async () => {
-    const cluster = await clusterWithOlder();
+    const cluster = await settledCluster();
     expect(levelsOf(cluster)).toEqual([5, 5, 5]);
     expect(raisesOf(cluster)).toEqual([5]);
     cluster.elect('fw2');
@@ -36,17 +33,6 @@ describe('feature levels', () => {
     const status = adminOf(cluster.node('fw3')).status();
     expect(status.featureLevel).toBe(5);
     expect(status.members.map(({ featureLevel }) => featureLevel)).toEqual([5, 5, 5]);
-  });
-
-  it('the level stays that of the previous release until its last member is upgraded', async () => {
-    const cluster = await clusterWithOlder('fw3');
-    expect(levelsOf(cluster)).toEqual([4, 4, 4]);
-    const older = cluster.node('fw3');
-    older.kill();
-    older.isOlder = false;
-    await older.start();
-    await cluster.clock.advance(1_000);
-    expect(levelsOf(cluster)).toEqual([5, 5, 5]);
   });
 
   it('a cluster whose last member has never started has level 0 at first, and commits and stores a token', async () => {
@@ -63,28 +49,12 @@ describe('feature levels', () => {
   it("such a cluster gets the previous release's level, also from a follower", async () => {
     const cluster = new FakeCluster(['fw1', 'fw2', 'fw3']);
     // A leader of that release waits for the third member.
-    cluster.node('fw1').isOlder = true;
     await cluster.node('fw1').start();
     cluster.node('fw1').replicator.parts.featureAgreement.check = () => undefined;
     await cluster.node('fw2').start();
     await cluster.clock.advance(5_000);
-    expect(raisesOf(cluster)).toEqual([4]);
-    expect(cluster.node('fw1').state.featureLevel).toBe(4);
-  });
-
-  it('a leader whose stored state lacks the levels of the others asks them once', async () => {
-    const cluster = await clusterWithOlder('fw1');
-    const leader = cluster.node('fw1');
-    leader.kill();
-    leader.state.replaceWith(ClusterState.decode(asOlderProgramWrites(leader.state)));
-    leader.isOlder = false;
-    const before = cluster.log.length;
-    await leader.start();
-    expect(leader.state.member('fw2')?.featureLevel).toBe(0);
-    await cluster.clock.advance(4_000);
-    expect(levelsOf(cluster)).toEqual([5, 5, 5]);
-    const since = kindsOf(cluster).slice(before);
-    expect(since.filter((kind) => kind === CommandKind.rollCall)).toHaveLength(1);
+    expect(raisesOf(cluster)).toEqual([5]);
+    expect(cluster.node('fw1').state.featureLevel).toBe(5);
   });
 
   it('an entry that this program does not know stops it, and says what to do', () => {
@@ -149,7 +119,7 @@ describe('progress of a member that joins', () => {
       .members.find(({ id }) => id === 'fw9');
 
   it('is known on every member, also behind a change of leader, and is not spoken of when it is level', async () => {
-    const cluster = await clusterWithOlder();
+    const cluster = await settledCluster();
     const [leader, other] = [cluster.node('fw1'), cluster.node('fw2')];
     const length = cluster.log.length;
     cluster.learners.set('fw9', length - 4);
@@ -178,7 +148,7 @@ describe('progress of a member that joins', () => {
   });
 
   it('is not spoken of again while there is none, as of a member that is down', async () => {
-    const cluster = await clusterWithOlder();
+    const cluster = await settledCluster();
     cluster.learners.set('fw9', 2);
     await cluster.clock.advance(2_000);
     const said = kindsOf(cluster).filter((kind) => kind === CommandKind.progress).length;
@@ -187,7 +157,7 @@ describe('progress of a member that joins', () => {
   });
 
   it('of a former life is forgotten', async () => {
-    const cluster = await clusterWithOlder();
+    const cluster = await settledCluster();
     cluster.learners.set('fw9', 2);
     await cluster.clock.advance(1_000);
     cluster.learners.delete('fw9');
@@ -200,13 +170,6 @@ describe('progress of a member that joins', () => {
 function announce(state: ClusterState, node: string): void {
   const said = { addresses: [], kernelIncarnation: 'boot', ready: true, featureLevel: 1 };
   state.announce({ kind: CommandKind.member, node, ...said }, 7);
-}
-
-/** The state without what members said of their levels. */
-function asOlderProgramWrites(state: ClusterState): Uint8Array {
-  const content = new Unpackr({ useRecords: false }).unpack(state.encode());
-  content[2] = content[2].map((member: unknown[]) => member.slice(0, 6));
-  return new Packr({ useRecords: false }).pack(content);
 }
 
 it('commands of the cluster go through the log unchanged', () => {

@@ -5,7 +5,6 @@ import { activeCluster } from '../support/fake-cluster.ts';
 
 it.each([
   ['verify', CommandKind.verify, (admin: Admin) => admin.verify(false)],
-  ['doctor', CommandKind.survey, (admin: Admin) => admin.survey()],
   ['flows limit', CommandKind.limit, (admin: Admin) => admin.limitFlows(5)],
   ['transfer, at its first step,', CommandKind.prepare, (admin: Admin) => admin.transfer('fw2')],
   ['transfer, at its last step,', CommandKind.handover, (admin: Admin) => admin.transfer('fw2')],

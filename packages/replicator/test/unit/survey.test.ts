@@ -1,6 +1,4 @@
-import { ProposalUnknownError } from 'raft-ts';
-import { describe, expect, it, vi } from 'vitest';
-import { CommandKind, decodeCommand, encodeCommand } from '../../src/cluster/log/command.ts';
+import { describe, expect, it } from 'vitest';
 import { Admin } from '../../src/operator/admin.ts';
 import type { SurveyReport } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster, type FakeNode } from '../support/fake-cluster.ts';
@@ -88,28 +86,22 @@ describe('K15 survey', () => {
     expect((await explanation).unanswered).toEqual([]);
   });
 
-  it('a question that may be lost with a leader is asked again', async () => {
+  it('waits for a member that is about to connect', async () => {
     const cluster = await activeCluster();
     const fw2 = cluster.node('fw2');
-    vi.spyOn(fw2, 'propose').mockRejectedValueOnce(new ProposalUnknownError('no answer'));
-    const { nodes } = await survey(cluster, fw2);
+    fw2.connected = false;
+    cluster.clock.setTimer(1_000, () => {
+      fw2.connected = true;
+    });
+    const { nodes } = await survey(cluster, cluster.node('fw1'));
     expect(nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
   });
 
-  it('an answer that is lost with a leader is given again', async () => {
+  it('puts nothing into the log', async () => {
     const cluster = await activeCluster();
-    let lost = 0;
-    cluster.drops = ({ kind, ...command }) => {
-      const isLost = kind === CommandKind.surveyed && 'node' in command && command.node === 'fw2';
-      if (!isLost || lost > 0) return false;
-      lost += 1;
-      return true;
-    };
-    const beganMs = cluster.clock.nowMs();
-    const report = await survey(cluster, cluster.node('fw1'));
-    expect(lost).toBe(1);
-    expect(report.nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
-    expect(cluster.clock.nowMs() - beganMs).toBeLessThan(5_000);
+    cluster.drops = () => true;
+    const { nodes } = await survey(cluster, cluster.node('fw1'));
+    expect(nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
   });
 
   it('two who ask at once get the same answer of everybody, and who asks later a new one', async () => {
@@ -127,22 +119,6 @@ describe('K15 survey', () => {
     await cluster.clock.advance(1_000);
     expect((await later).nodes[0]?.facts).toEqual({ 'sysctl x': 'new' });
   });
-
-  it.each(['survey', 'verify'] as const)(
-    'a question that the log does not take is refused as such (%s)',
-    async (question) => {
-      const cluster = await activeCluster();
-      cluster.drops = ({ kind }) => kind === CommandKind[question];
-      const { replicator } = cluster.node('fw1');
-      const admin = new Admin({ vrrpMode: 'follow', transferTimeoutMs: 1_000 }, replicator);
-      const refusal = admin[question](false).catch((error) => error);
-      await cluster.clock.advance(3_000);
-      expect(await refusal).toMatchObject({
-        code: 'no-quorum',
-        message: expect.stringMatching(/^the request was not committed in time/),
-      });
-    },
-  );
 
   it('is refused without a quorum', async () => {
     const cluster = await activeCluster();
@@ -167,12 +143,5 @@ describe('K15 survey', () => {
     fw1.catchUp();
     await cluster.clock.advance(1_000);
     expect((await survey).nodes.map(({ answered }) => answered)).toEqual([true, true, true]);
-  });
-
-  it('goes through the log unchanged, with any name', () => {
-    const facts = { 'ruleset nft inet a': '0123', __proto__x: 'ü', empty: '' };
-    const kind = CommandKind.surveyed;
-    const command = { kind, request: 'ab', node: 'fw1', wallClockMs, facts } as const;
-    expect(decodeCommand(encodeCommand(command))).toEqual(command);
   });
 });

@@ -1,6 +1,6 @@
 import { FlowTable, OperationWriter } from '@raftwall/flow-table';
 import { describe, expect, it } from 'vitest';
-import { listRows, TableComparison } from '../../src/health/verify/table-comparison.ts';
+import { pageOfRows, TableComparison } from '../../src/health/verify/table-comparison.ts';
 import { KeyRanges } from '../../src/replication/flows/key-ranges.ts';
 import {
   DifferenceKind,
@@ -11,53 +11,47 @@ import { flowOf } from '../support/flows.ts';
 
 const INDEX = 10;
 
-/** Tables of two members that apply the same log. */
+const allRanges = () => new KeyRanges(new Uint8Array(32).fill(255));
+
+/** The tables of two members that apply the same log. */
 class Members {
-  readonly theirs = new FlowTable({}, { nowMs: () => 0 });
-  readonly own = new FlowTable({}, { nowMs: () => 0 });
-  comparison: TableComparison | null = null;
+  readonly tables = {
+    reference: new FlowTable({}, { nowMs: () => 0 }),
+    member: new FlowTable({}, { nowMs: () => 0 }),
+  };
+  index = 5;
+  pages = 0;
 
-  write(index: number, fill: (writer: OperationWriter) => void): void {
-    const writer = new OperationWriter();
-    fill(writer);
-    for (const table of [this.theirs, this.own]) {
-      table.apply(writer.view(), (slot, change) => {
-        table.setLocalIndex(slot, index);
-        if (change !== 'deleted' || table !== this.own) return;
-        const flow = flowOf();
-        table.read(slot, flow);
-        this.comparison?.noteRemoved(flow);
-      });
-    }
+  constructor(flows: number) {
+    for (let sport = 1; sport <= flows; sport += 1)
+      this.commit((it) => it.create(flowOf({ sport })));
+    this.index = INDEX + 1;
   }
 
+  commit(fill: (writer: OperationWriter) => void, tables = Object.values(this.tables)): void {
+    const writer = new OperationWriter();
+    fill(writer);
+    for (const table of tables)
+      table.apply(writer.view(), (slot) => table.setLocalIndex(slot, this.index));
+  }
+
+  /** Changes the member's table before the barrier. */
   spoil(fill: (writer: OperationWriter) => void): void {
-    const writer = new OperationWriter();
-    fill(writer);
-    this.own.apply(writer.view());
+    const { index } = this;
+    this.index = INDEX;
+    this.commit(fill, [this.tables.member]);
+    this.index = index;
   }
-}
 
-function allRanges(): KeyRanges {
-  return new KeyRanges(new Uint8Array(32).fill(255));
-}
-
-async function pagesOf(members: Members): Promise<Uint8Array[]> {
-  const pages: Uint8Array[] = [];
-  for await (const page of listRows(members.theirs, allRanges(), INDEX)) pages.push(page);
-  return pages;
-}
-
-function begun(flows: number, namedMax = 100): Members {
-  const members = new Members();
-  for (let sport = 1; sport <= flows; sport += 1) {
-    members.write(5, (writer) => writer.create(flowOf({ sport })));
+  compare({ namedMax = 100, ranges = allRanges(), beforePage = () => {} } = {}) {
+    const comparison = new TableComparison(async (id, afterIndex, cursor) => {
+      this.pages += 1;
+      beforePage();
+      const request = { ranges: ranges.bytes, barrierIndex: INDEX, afterIndex, cursor };
+      return { ...pageOfRows(this.tables[id], request), index: this.index };
+    });
+    return comparison.run('reference', 'member', namedMax);
   }
-  members.comparison = new TableComparison(
-    { ranges: allRanges(), index: INDEX, namedMax },
-    members.own,
-  );
-  return members;
 }
 
 function textsOf({ named }: DifferenceList): string[] {
@@ -65,61 +59,66 @@ function textsOf({ named }: DifferenceList): string[] {
 }
 
 describe('comparison of tables flow by flow', () => {
-  it('finds tables equal that the same operations change between question and answer', async () => {
-    const members = begun(3_000);
-    const before = await pagesOf(members);
-    expect(before.length).toBeGreaterThan(1);
-    members.write(11, (writer) => {
-      writer.delete(flowOf({ sport: 1 }));
-      writer.create(flowOf({ sport: 9_001 }));
-      writer.update(flowOf({ sport: 2, mark: 9 }));
-      writer.touch(flowOf({ sport: 3, timeoutSeconds: 7 }));
-    });
-    for (const page of before) members.comparison!.onPage(page);
-    members.write(12, (writer) => {
-      writer.delete(flowOf({ sport: 4 }));
-      writer.create(flowOf({ sport: 9_002 }));
-    });
-    expect(textsOf(await members.comparison!.finish())).toEqual([]);
+  /** Before each page, the log deletes, changes, replaces and creates flows all over the table. */
+  const churn = (members: Members) => () => {
+    members.index += 1;
+    for (const first of [100, 4_100, 8_100]) {
+      const sport = first + 10 * members.pages;
+      members.commit((writer) => {
+        writer.delete(flowOf({ sport }));
+        writer.update(flowOf({ sport: sport + 1, mark: 9 }));
+        writer.create(flowOf({ sport: sport + 2, mark: 3 }));
+        writer.create(flowOf({ sport: sport + 20_000 }));
+      });
+    }
+  };
+
+  it('finds tables equal that the log changes between any two pages', async () => {
+    const members = new Members(9_000);
+    expect(textsOf(await members.compare({ beforePage: churn(members) }))).toEqual([]);
+    expect(members.pages).toBeGreaterThan(6);
   });
 
-  it('finds tables equal that have changed before the other member listed its rows', async () => {
-    const members = begun(50);
-    members.write(11, (writer) => {
-      writer.delete(flowOf({ sport: 1 }));
-      writer.create(flowOf({ sport: 9_001 }));
-      writer.create(flowOf({ sport: 5, mark: 3 }));
+  it('finds the real differences among such changes', async () => {
+    const members = new Members(9_000);
+    members.spoil((writer) => {
+      writer.create(flowOf({ sport: 15_000 }));
+      writer.delete(flowOf({ sport: 7 }));
+      writer.update(flowOf({ sport: 8, mark: 5 }));
     });
-    for (const page of await pagesOf(members)) members.comparison!.onPage(page);
-    expect(textsOf(await members.comparison!.finish())).toEqual([]);
+    const found = await members.compare({ beforePage: churn(members) });
+    expect(textsOf(found).sort()).toEqual(['1 7', '2 15000', '3 8']);
   });
 
   it('counts all differences and names the first', async () => {
-    const members = begun(40, 5);
+    const members = new Members(40);
     members.spoil((writer) => {
       for (let sport = 1; sport <= 10; sport += 1) writer.delete(flowOf({ sport }));
       writer.create(flowOf({ sport: 77 }));
       writer.update(flowOf({ sport: 20, mark: 5 }));
     });
-    for (const page of await pagesOf(members)) members.comparison!.onPage(page);
-    const found = await members.comparison!.finish();
+    const found = await members.compare({ namedMax: 5 });
     expect(found).toMatchObject({ missing: 10, extra: 1, different: 1 });
     expect(found.named.length).toBe(5);
   });
 
   it('looks at no other key ranges than those asked for', async () => {
-    const members = begun(40);
+    const members = new Members(40);
     members.spoil((writer) => writer.create(flowOf({ sport: 77 })));
-    const stray = members.own.keyRange(members.own.find(flowOf({ sport: 77 })));
+    const { member } = members.tables;
+    const range = member.keyRange(member.find(flowOf({ sport: 77 })));
     const ranges = allRanges();
-    ranges.bytes[stray >>> 3]! &= ~(1 << (stray & 7));
-    const comparison = new TableComparison({ ranges, index: INDEX, namedMax: 9 }, members.own);
-    for await (const page of listRows(members.theirs, ranges, INDEX)) comparison.onPage(page);
-    expect((await comparison.finish()).count).toBe(0);
+    ranges.bytes[range >>> 3]! &= ~(1 << (range & 7));
+    expect((await members.compare({ ranges })).count).toBe(0);
+  });
+
+  it('has no result if a member stops answering', async () => {
+    const comparison = new TableComparison(async () => null);
+    expect(await comparison.run('reference', 'member', 1)).toBeNull();
   });
 });
 
-describe('differences in the log', () => {
+describe('encoded differences', () => {
   it('come back as they went in', () => {
     const list = new DifferenceList(9);
     list.add(DifferenceKind.missing, flowOf({ sport: 1 }));

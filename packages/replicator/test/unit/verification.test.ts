@@ -1,6 +1,9 @@
 import { FlowAttribute, type FlowFields, OperationWriter } from '@raftwall/flow-table';
+import { pack } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
-import { CommandKind } from '../../src/cluster/log/command.ts';
+import { CommandKind, decodeCommand } from '../../src/cluster/log/command.ts';
+import { verifyKernel } from '../../src/health/verify/topics.ts';
+import { completeReport } from '../../src/health/verify/verify-report.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import type { VerifyReport } from '../../src/views/admin-port.ts';
 import { expected, session } from '../support/expectations.ts';
@@ -151,9 +154,9 @@ describe('verify', () => {
 
   it('however many ask meanwhile, each kernel is looked through once more for all of them', async () => {
     const cluster = await clusterWithFlows();
-    const questions: boolean[] = [];
+    let barriers = 0;
     cluster.drops = (command) => {
-      if (command.kind === CommandKind.verify) questions.push(command.repair);
+      if (command.kind === CommandKind.verify) barriers += 1;
       return false;
     };
     const { verification } = cluster.node('fw1').replicator.parts;
@@ -163,13 +166,13 @@ describe('verify', () => {
     const others = [false, true, false, true, false].map((repair) => verification.run(repair));
     await cluster.clock.advance(30_000);
     await first;
-    expect(questions).toEqual([false, false, true]);
+    expect(barriers).toBe(3);
     const missing = (await Promise.all(others)).map(({ nodes }) => nodes[1]!.missing);
     expect(missing).toEqual([1, 0, 1, 0, 1]);
     const later = verification.run(false);
     await cluster.clock.advance(5_000);
     expect(await later).toMatchObject({ equal: true });
-    expect(questions).toHaveLength(4);
+    expect(barriers).toBe(4);
   });
 
   it('does not call equal a member that has not answered', async () => {
@@ -185,23 +188,62 @@ describe('verify', () => {
     });
   });
 
-  it('an answer that is lost with a leader is given again, so that nobody waits for it in vain', async () => {
+  it('commits one entry, also if the tables differ', async () => {
     const cluster = await clusterWithFlows();
     partThreeWays(cluster, 'fw2');
-    const lost = new Set<number>();
-    cluster.drops = ({ kind, ...command }) => {
-      if (kind !== CommandKind.verified && kind !== CommandKind.compared) return false;
-      if ('node' in command && command.node !== 'fw2') return false;
-      const isFirst = !lost.has(kind);
-      lost.add(kind);
-      return isFirst;
-    };
-    const beganMs = cluster.clock.nowMs();
+    const before = cluster.commands().length;
     const report = await verify(cluster, 'fw1');
-    expect(lost.size).toBe(2);
     expect(report.nodes[1]).toMatchObject({ answered: true, table: { missing: 1, extra: 1 } });
-    expect(cluster.clock.nowMs() - beganMs).toBeLessThan(10_000);
+    const periodic = [CommandKind.alive, CommandKind.digest, CommandKind.batch];
+    const kinds = cluster
+      .commands()
+      .slice(before)
+      .map(({ kind }) => kind);
+    expect(kinds.filter((it) => !periodic.includes(it))).toEqual([CommandKind.verify]);
   });
+
+  it('is refused if the log does not take its barrier', async () => {
+    const cluster = await activeCluster();
+    cluster.drops = ({ kind }) => kind === CommandKind.verify;
+    const { replicator } = cluster.node('fw1');
+    const admin = new Admin({ vrrpMode: 'follow', transferTimeoutMs: 1_000 }, replicator);
+    const refusal = admin.verify(false).catch((error) => error);
+    await cluster.clock.advance(3_000);
+    expect(await refusal).toMatchObject({
+      code: 'no-quorum',
+      message: expect.stringMatching(/^the request was not committed in time/),
+    });
+  });
+
+  it('skips a silent member only if it is reachable and runs another release', async () => {
+    const cluster = await clusterWithFlows();
+    cluster.node('fw3').replicator.parts.calls.serve(verifyKernel, () => undefined);
+    const report = await verify(cluster, 'fw1');
+    const admin = new Admin(
+      { vrrpMode: 'follow', transferTimeoutMs: 1_000 },
+      cluster.node('fw1').replicator,
+    );
+    const reportWith = (fw3) => {
+      const status = admin.status();
+      const members = status.members.map((it) => (it.id === 'fw3' ? { ...it, ...fw3 } : it));
+      return completeReport(report, [], { ...status, members });
+    };
+    expect(reportWith({ version: '0.6.0' })).toMatchObject({
+      equal: true,
+      nodes: [{}, {}, { answered: false, skippedVersion: '0.6.0' }],
+    });
+    expect(reportWith({ version: '0.6.0', reachable: false }).equal).toBe(false);
+    expect(reportWith({ version: admin.status().version }).equal).toBe(false);
+  });
+
+  it.each([11, 13, 14, 15, 16, 17])(
+    'a stored log may have an answer of kind %i, which changes nothing',
+    (kind) => {
+      expect(decodeCommand(pack([1, kind, 'request', 'fw1', 3]))).toEqual({
+        kind: CommandKind.retired,
+      });
+    },
+  );
 
   it.each(['fw1', 'fw2', 'fw3'])(
     'names the flows in which a table has parted, whoever is asked: %s',

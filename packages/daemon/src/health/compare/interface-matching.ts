@@ -2,7 +2,7 @@ import { listText, type Problem } from '@raftwall/replicator';
 import { interfaceRange, intersects } from '../../rules/packet-ranges.ts';
 import { type Naming, ownNaming, type Renames } from './interface-names.ts';
 import { digestOf } from './listing.ts';
-import { type OwnInterfaces, type Profile, type Profiles, WILDCARDS_MAX } from './profile.ts';
+import type { OwnInterfaces, Profiles } from './profile.ts';
 
 /** Of a firewall. With more, its interfaces are matched by their names. */
 const interfacesMax = 1_024;
@@ -12,44 +12,25 @@ const noInterface = '(none)';
 
 export interface NamedFirewall extends OwnInterfaces {
   readonly id: string;
-  /** It runs release 0.5.0, which always uses its own names. */
-  readonly isFixed: boolean;
 }
 
 /** The firewalls whose interfaces are known. */
 export function namedFirewalls(profiles: Profiles): NamedFirewall[] {
-  return [...profiles].flatMap(([id, profile]) => {
-    const { naming } = profile;
-    const interfaces = naming ?? interfacesOfOlderRelease(profile);
-    return interfaces === null ? [] : { ...interfaces, id, isFixed: !naming };
-  });
-}
-
-function interfacesOfOlderRelease({ forwarded, interfaces }: Profile): OwnInterfaces | null {
-  if (forwarded === null) return null;
-  const { networks, bridges, named } = forwarded.links;
-  const places = new Map(Object.entries(networks).filter(([it]) => !Object.hasOwn(bridges, it)));
-  for (const [vip, text] of Object.entries(interfaces)) {
-    const [device = ''] = text.split(' ');
-    places.set(device, `${places.get(device) ?? ''} ${vip}`);
-  }
-  const wildcards = named.filter((it) => /[+*]$/.test(it)).map((it) => `${it.slice(0, -1)}*`);
-  return { places: Object.fromEntries(places), wildcards: wildcards.slice(0, WILDCARDS_MAX) };
+  return [...profiles].flatMap(([id, { naming }]) => (naming ? { ...naming, id } : []));
 }
 
 /** All firewalls take the names of one of them, the model. Every member gets the same result from the same firewalls. */
 export function namingOf(firewalls: readonly NamedFirewall[]): Naming {
   const [model, ...others] = firewalls
     .filter(({ places }) => Object.keys(places).length <= interfacesMax)
-    .sort((a, b) => Number(b.isFixed) - Number(a.isFixed) || (a.id < b.id ? -1 : 1));
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
   const renames = others
-    .filter(({ isFixed }) => !isFixed)
     .map((it) => [it.id, renamesOf(it, model!)] as const)
     .filter(([, it]) => it.size > 0);
   if (renames.length === 0) return ownNaming;
-  const sortsLists = !model!.isFixed;
-  const text = JSON.stringify([sortsLists, renames.map(([id, it]) => [id, [...it].sort()])]);
-  return { renames: new Map(renames), sortsLists, digest: digestOf(text) };
+  // Release 0.6.0 has to get the same digest.
+  const text = JSON.stringify([true, renames.map(([id, it]) => [id, [...it].sort()])]);
+  return { renames: new Map(renames), digest: digestOf(text) };
 }
 
 /** Whether every firewall has made its profile with this naming. A single one may use any. */

@@ -7,13 +7,11 @@ export type Renames = ReadonlyMap<string, string>;
 export interface Naming {
   /** By member. Those that keep their own names are left out. */
   readonly renames: ReadonlyMap<string, Renames>;
-  /** All firewalls sort their lists of names. One of release 0.5.0 leaves them as nft prints them. */
-  readonly sortsLists: boolean;
   /** Empty if every firewall keeps its own names. */
   readonly digest: string;
 }
 
-export const ownNaming: Naming = { renames: new Map(), sortsLists: false, digest: '' };
+export const ownNaming: Naming = { renames: new Map(), digest: '' };
 
 /** Each pattern has the text before a name and the name as its groups. It also matches what has to be skipped. */
 const inIptables = /"(?:[^"\\]|\\.)*"|( (?:-[io]|--physdev-(?:in|out)|--oif) )(\S+)/g;
@@ -72,12 +70,13 @@ export class InterfaceNames {
   }
 
   line(line: string): string {
+    if (this.naming.digest === '') return line;
     const renamed = renamedLine(line, this.#renames);
-    const isOrderKept = renamed === line && !this.naming.sortsLists;
-    if (isOrderKept || line.startsWith('-')) return renamed;
-    const withElements = this.#withOrderedLists(renamed, line, elementList, ', ');
-    const withDevices = this.#withOrderedLists(withElements, line, deviceList, ', ');
-    return this.#withOrderedLists(withDevices, line, negationList, /(?<=") /);
+    if (line.startsWith('-')) return renamed;
+    return renamed
+      .replace(elementList, (it) => ordered(it.split(', ')).join(', '))
+      .replace(deviceList, (it) => ordered(it.split(', ')).join(', '))
+      .replace(negationList, (it) => ordered(it.split(/(?<=") /)).join(' '));
   }
 
   /** The elements of a set or map. @param listing What nft or ipset has printed for it. */
@@ -86,11 +85,10 @@ export class InterfaceNames {
     const hasNames =
       isIpset || /^\t\ttype(?:of)? .*(?:ifname|iface_index|\b[io]if\b)/m.test(listing);
     if (this.naming.digest === '' || !hasNames) return elements;
-    const listed = [...elements];
-    const renamed = listed.map((it) =>
+    const renamed = [...elements].map((it) =>
       isIpset ? renamedIn(it, inIpset, this.#renames) : renamedLine(it, this.#renames),
     );
-    return this.#ordered(renamed, listed);
+    return ordered(renamed);
   }
 
   /** A rule or a sysctl with the names of the comparison, as each firewall with other names writes it. */
@@ -99,29 +97,12 @@ export class InterfaceNames {
       text.startsWith('sysctl ') ? renamedSysctl(text, it) : renamedLine(text, it),
     );
   }
+}
 
-  #withOrderedLists(
-    renamed: string,
-    listed: string,
-    list: RegExp,
-    separator: string | RegExp,
-  ): string {
-    const originals = [...(listed.match(list) ?? [])];
-    return renamed.replace(list, (it) =>
-      this.#ordered(it.split(separator), originals.shift()?.split(separator) ?? []).join(
-        typeof separator === 'string' ? separator : ' ',
-      ),
-    );
-  }
-
-  /** nft sorts a list by the names in it, so the order changes with them. */
-  #ordered(renamed: readonly string[], listed: readonly string[]): readonly string[] {
-    const before = new Set(listed);
-    const isSameList = renamed.every((it) => before.has(it));
-    if (isSameList && !this.naming.sortsLists) return listed;
-    const keyed = renamed.map((text) => ({ text, key: sortKeyOf(text) }));
-    return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ text }) => text);
-  }
+/** nft sorts a list by the names in it, so the order changes with them. */
+function ordered(names: readonly string[]): string[] {
+  const keyed = names.map((text) => ({ text, key: sortKeyOf(text) }));
+  return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ text }) => text);
 }
 
 /** The order in which nft 1.0 prints the names in a rule: by their length, and then from their last letter. */

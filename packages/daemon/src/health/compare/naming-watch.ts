@@ -54,7 +54,7 @@ export class NamingWatch {
     const inputs = [this.#own, peers];
     if (peers.length === 0 || isDeepStrictEqual(inputs, this.#inputs)) return;
     this.#inputs = inputs;
-    const naming = namingOf([{ ...this.#own, id, isFixed: false }, ...peers]);
+    const naming = namingOf([{ ...this.#own, id }, ...peers]);
     if (naming.digest !== this.names.naming.digest) this.names = new InterfaceNames(naming, id);
   }
 

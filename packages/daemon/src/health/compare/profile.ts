@@ -60,7 +60,7 @@ export interface Profile {
   readonly tables: Texts | null;
   readonly sets: Texts;
   readonly forwarded: Forwarded | null;
-  /** All other parts have the interface names of the `Naming` with this digest. A member of release 0.5.0 sends none, and uses its own names. */
+  /** All other parts have the interface names of the `Naming` with this digest. Absent while its interfaces are not known. */
   readonly naming?: OwnInterfaces & { readonly digest: string };
   /** Its rules have just changed, and a newer profile will follow. */
   readonly isChanging: boolean;
@@ -77,7 +77,7 @@ export interface Profile {
   readonly protocols: readonly string[];
   /** The host fact with its source NAT rules. */
   readonly nat: Texts;
-  /** The multipath routes with a NAT address for each next hop, and the sysctls of their hash. Release 0.5.0 sends none. */
+  /** The multipath routes with a NAT address for each next hop, and the sysctls of their hash. */
   readonly multipath?: Texts;
   /** Why something could not be listed. */
   readonly gaps: readonly string[];

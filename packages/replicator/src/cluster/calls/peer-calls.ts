@@ -7,7 +7,9 @@ import type { Topic } from './topic.ts';
 type Dependencies = Pick<NodeContext, 'consensus' | 'clock' | 'logger' | 'newId'>;
 
 /** @returns undefined if this member has no answer */
-type Handler<Request, Answer> = (request: Request) => Promise<Answer> | Answer | undefined;
+type Handler<Request, Answer> = (
+  request: Request,
+) => Promise<Answer | undefined> | Answer | undefined;
 
 interface CallOptions {
   /** Default: 1,000. */
@@ -18,6 +20,8 @@ interface CallOptions {
 
 const { callRequest, callAnswer } = PeerMessageKind;
 
+/** A member that has just started is connected by then. */
+const reconnectMs = 1_500;
 const textBytesMax = 2 * 1024 * 1024;
 /** A message has its kind in this byte. Those with flows are frequent, and are not decoded again. */
 const kindAt = 3;
@@ -67,6 +71,34 @@ export class PeerCalls {
     } catch {
       return null;
     }
+  }
+
+  /** For a request that takes long. It is given up when the member's connection ends. @returns as `ask` */
+  async askConnected<Request, Answer>(
+    member: string,
+    topic: Topic<Request, Answer>,
+    request: Request,
+    timeoutMs: number,
+  ): Promise<Answer | null> {
+    const { consensus, clock } = this.#dependencies;
+    const isAwaited = (): boolean =>
+      member === this.#node ||
+      consensus.status().members.some((it) => it.id === member && it.connected);
+    await until(clock, isAwaited, { timeoutMs: reconnectMs });
+    return await this.ask(member, topic, request, { timeoutMs, isAwaited });
+  }
+
+  /** `askConnected` for several members at a time. @returns by member; one without an answer is missing */
+  async askAll<Request, Answer>(
+    members: readonly string[],
+    topic: Topic<Request, Answer>,
+    request: Request,
+    timeoutMs: number,
+  ): Promise<Map<string, Answer>> {
+    const answers = await Promise.all(
+      members.map((id) => this.askConnected(id, topic, request, timeoutMs)),
+    );
+    return new Map(answers.flatMap((it, at) => (it === null ? [] : [[members[at]!, it]])));
   }
 
   async #exchange(member: string, text: string, options: CallOptions): Promise<string | null> {

@@ -1,8 +1,8 @@
 import { countBy } from '../../base/metrics.ts';
 import { until } from '../../base/tasks.ts';
 import { type AnswerCommand, CommandKind, type QuestionCommand } from '../log/command.ts';
+import type { NodeContext } from '../log/node-context.ts';
 import { type AnswerDependencies, giveAnswer } from './answer.ts';
-import { LateAnswer, type LateAnswerDependencies } from './late-answer.ts';
 import { proposeRequest } from './propose-request.ts';
 
 export interface QuestionsOptions {
@@ -11,20 +11,19 @@ export interface QuestionsOptions {
   readonly surveyMs: number;
 }
 
-export interface QuestionsDependencies extends AnswerDependencies, LateAnswerDependencies {
-  readonly newId: () => string;
-}
+type QuestionsDependencies = AnswerDependencies &
+  Pick<NodeContext, 'appliedIndex' | 'newId' | 'replayedUntil'>;
 
 /** Makes the body of an answer from the body of a question. */
 export type Answerer = (body: Uint8Array) => Promise<Uint8Array>;
 
-/** Requests from one member to others. The log carries them, so no member needs an open API. They need feature level 2. */
+/** Requests that act on other members. The log carries them, so a member gets one after all earlier commits. Other requests are `PeerCalls`. */
 export class Questions {
   readonly #options: QuestionsOptions;
   readonly #dependencies: QuestionsDependencies;
   readonly #answerers = new Map<string, Answerer>();
-  /** By topic, for those that change nothing. */
-  readonly #lateAnswers = new Map<string, LateAnswer>();
+  /** For each topic of `serveRead`: how to answer its newest question that may be from before this daemon started. */
+  readonly #lateAnswers = new Map<string, (() => void) | null>();
   /** By request, then by member. */
   readonly #answers = new Map<string, Map<string, Uint8Array>>();
 
@@ -41,11 +40,16 @@ export class Questions {
   /** The same for a topic that changes nothing. A member that has just started also answers the newest question that may be history. */
   serveRead(topic: string, answerer: Answerer): void {
     this.serve(topic, answerer);
-    this.#lateAnswers.set(topic, new LateAnswer(this.#dependencies));
+    this.#lateAnswers.set(topic, null);
   }
 
   check(): void {
-    for (const answer of this.#lateAnswers.values()) answer.check();
+    const { appliedIndex, replayedUntil } = this.#dependencies;
+    if (appliedIndex() < replayedUntil()) return;
+    for (const [topic, give] of this.#lateAnswers) {
+      this.#lateAnswers.set(topic, null);
+      give?.();
+    }
   }
 
   /**
@@ -82,7 +86,7 @@ export class Questions {
       const give = (): void =>
         void this.#answer({ ...command, body }).catch(() => countBy(counters.retries, 'answer'));
       if (index > replayedUntil()) give();
-      else this.#lateAnswers.get(command.topic)?.postpone(give);
+      else if (this.#lateAnswers.has(command.topic)) this.#lateAnswers.set(command.topic, give);
     }
   }
 

@@ -1,3 +1,5 @@
+import { pack, unpack } from 'msgpackr';
+
 /** How a request or an answer is written as text. */
 interface Format<Value> {
   encode(value: Value): string;
@@ -21,6 +23,14 @@ function json<Value>(): Format<Value> {
   return { encode: JSON.stringify, decode: JSON.parse };
 }
 
+/** For values that contain bytes. */
+function packed<Value>(): Format<Value> {
+  return {
+    encode: (value) => pack(value).toString('base64'),
+    decode: (text) => unpack(Buffer.from(text, 'base64')),
+  };
+}
+
 /** A list with spaces between its items. */
 function words<List extends readonly unknown[]>(item: Format<List[number]>): Format<List> {
   return {
@@ -37,4 +47,4 @@ export function topic<Request, Answer>(
   return { name, request, answer };
 }
 
-export const formats = { none, text, number, json, words };
+export const formats = { none, text, number, json, packed, words };

@@ -1,4 +1,4 @@
-import { CommandKind } from './command-kind.ts';
+import { CommandKind, retiredKinds } from './command-kind.ts';
 import type { FieldReader } from './field-reader.ts';
 import type { SetBatch } from './sets/set-table.ts';
 import {
@@ -9,22 +9,16 @@ import {
 import { readSteeringMap, type SteeringMap, steeringFieldsOf } from './steering-map.ts';
 import type { TokenRecord } from './token-table.ts';
 
-/** Every member is to say how its machine is set up (rule K15). */
-export interface SurveyCommand {
-  readonly kind: typeof CommandKind.survey;
-  /** Random; the answers carry it. */
+/** The barrier of a `verify`: every member keeps the digest of its table at this entry. */
+export interface VerifyCommand {
+  readonly kind: typeof CommandKind.verify;
+  /** Random. The calls that follow name the barrier by it. */
   readonly request: string;
 }
 
-/** A member's answer to a `SurveyCommand`. */
-export interface SurveyedCommand {
-  readonly kind: typeof CommandKind.surveyed;
-  readonly request: string;
-  readonly node: string;
-  /** Its wall clock, for people. */
-  readonly wallClockMs: number;
-  /** `HostFacts.facts`. */
-  readonly facts: Readonly<Record<string, string>>;
+/** A request or an answer that releases up to 0.6.0 have put into the log. It changes no state, so its fields are not read. */
+interface RetiredCommand {
+  readonly kind: typeof CommandKind.retired;
 }
 
 /** Every member understands this level, and from here on the log may hold what it brings (ADR 5). */
@@ -74,8 +68,8 @@ interface SteeringCommand {
 
 /** What members say to one another about their cluster. */
 export type ClusterCommand =
-  | SurveyCommand
-  | SurveyedCommand
+  | VerifyCommand
+  | RetiredCommand
   | FeatureCommand
   | ProgressCommand
   | QuestionCommand
@@ -88,15 +82,11 @@ export type ClusterCommand =
 /** The fields of the command's array, behind version and kind. */
 export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
   switch (command.kind) {
-    case CommandKind.survey:
-      return [command.request];
-    case CommandKind.surveyed:
-      return [
-        command.request,
-        command.node,
-        command.wallClockMs,
-        Object.entries(command.facts).flat(),
-      ];
+    case CommandKind.verify:
+      // Release 0.6.0 reads a second field, and would resync its kernel for a 1.
+      return [command.request, 0];
+    case CommandKind.retired:
+      return [];
     case CommandKind.feature:
       return [command.level];
     case CommandKind.progress:
@@ -128,17 +118,10 @@ export function clusterFieldsOf(command: ClusterCommand): readonly unknown[] {
  * @throws {CommandFormatError} If a field is wrong.
  */
 export function clusterCommandOf(kind: number, read: FieldReader): ClusterCommand | null {
+  if (retiredKinds.includes(kind)) return { kind: CommandKind.retired };
   switch (kind) {
-    case CommandKind.survey:
+    case CommandKind.verify:
       return { kind, request: read.text('request') };
-    case CommandKind.surveyed:
-      return {
-        kind,
-        request: read.text('request'),
-        node: read.text('node'),
-        wallClockMs: read.integer('wallClockMs'),
-        facts: pairsOf(read.texts('facts')),
-      };
     case CommandKind.feature:
       return { kind, level: read.integer('level') };
     case CommandKind.progress:
@@ -197,10 +180,4 @@ function readSetBatch(read: FieldReader): SetBatch {
     ...(read.hasMore && { bootIndex: read.integer('bootIndex') }),
     ...(read.hasMore && { knowsSources: read.integer('knowsSources') === 1 }),
   };
-}
-
-/** Names and values by turns. */
-function pairsOf(texts: readonly string[]): Readonly<Record<string, string>> {
-  const names = texts.filter((_, position) => position % 2 === 0);
-  return Object.fromEntries(names.map((name, i) => [name, texts[2 * i + 1] ?? '']));
 }

@@ -10,13 +10,9 @@ export const CommandKind = {
   limit: 8,
   digest: 9,
   verify: 10,
-  verified: 11,
+  /** It stands for all of `retiredKinds`. */
+  retired: 11,
   rollCall: 12,
-  survey: 13,
-  surveyed: 14,
-  compare: 15,
-  listing: 16,
-  compared: 17,
   feature: 18,
   progress: 19,
   prepare: 20,
@@ -30,3 +26,6 @@ export const CommandKind = {
   /** Another command, compressed with DEFLATE (RFC 1951). */
   deflated: 28,
 } as const;
+
+/** The requests and answers of `verify` and of the survey, which are calls now. Stored logs still have them. */
+export const retiredKinds: readonly number[] = [11, 13, 14, 15, 16, 17];

@@ -5,16 +5,10 @@ import { CommandKind } from './command-kind.ts';
 import { deflate, inflate } from './deflated-command.ts';
 import { FieldReader, unpackArray } from './field-reader.ts';
 import { type MoveCommand, moveCommandOf, moveFieldsOf } from './move-command.ts';
-import {
-  type VerificationCommand,
-  verificationCommandOf,
-  verificationFieldsOf,
-} from './verification-command.ts';
 
 export type * from './cluster-command.ts';
 export { CommandKind } from './command-kind.ts';
 export type * from './move-command.ts';
-export type * from './verification-command.ts';
 
 /** Format version of every command in the log; a member refuses newer ones with a clear error. */
 const commandVersion = 1;
@@ -139,7 +133,6 @@ export type Command =
   | MoveCommand
   | LimitCommand
   | DigestCommand
-  | VerificationCommand
   | RollCallCommand
   | ClusterCommand;
 
@@ -213,19 +206,8 @@ function fieldsOf(command: Command): readonly unknown[] {
       return [command.node, command.comparedIndex, command.records];
     case CommandKind.rollCall:
       return [command.node];
-    case CommandKind.survey:
-    case CommandKind.surveyed:
-    case CommandKind.feature:
-    case CommandKind.progress:
-    case CommandKind.question:
-    case CommandKind.answer:
-    case CommandKind.token:
-    case CommandKind.steering:
-    case CommandKind.settings:
-    case CommandKind.sets:
-      return clusterFieldsOf(command);
     default:
-      return verificationFieldsOf(command);
+      return clusterFieldsOf(command);
   }
 }
 
@@ -310,10 +292,7 @@ function commandOf(kind: number, read: FieldReader): Command {
     case CommandKind.rollCall:
       return { kind, node: read.text('node') };
     default: {
-      const command =
-        verificationCommandOf(kind, read) ??
-        clusterCommandOf(kind, read) ??
-        moveCommandOf(kind, read);
+      const command = clusterCommandOf(kind, read) ?? moveCommandOf(kind, read);
       if (command !== null) return command;
       throw new CommandFormatError(
         `unknown kind ${kind}, this program reads up to ${newestKind}: upgrade this member`,

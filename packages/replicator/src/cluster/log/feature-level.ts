@@ -8,8 +8,5 @@
  */
 export const ownFeatureLevel = 5;
 
-/** That of the previous release. Its members are refused once the log has a higher one. */
+/** That of the previous release. Writers use it without a test. Its members are refused once the log has a higher one. */
 export const previousFeatureLevel = 5;
-
-/** Writers use everything up to this level without a test, so a cluster gets it without the agreement. */
-export const commonFeatureLevel = 4;

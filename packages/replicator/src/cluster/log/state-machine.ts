@@ -43,9 +43,7 @@ import {
   type QuestionCommand,
   type ReleaseCommand,
   type RollCallCommand,
-  type SurveyCommand,
-  type SurveyedCommand,
-  type VerificationCommand,
+  type VerifyCommand,
 } from './command.ts';
 import type { SetBatch } from './sets/set-table.ts';
 
@@ -60,10 +58,8 @@ export interface AppliedListener {
   onPrepared(command: PreparedCommand, index: number): void;
   onMembers(index: number): void;
   onDigest(command: DigestCommand, index: number): void;
-  onVerification(command: VerificationCommand, index: number): void;
+  onVerify(command: VerifyCommand, index: number): void;
   onRollCall(command: RollCallCommand, index: number): void;
-  onSurvey(command: SurveyCommand, index: number): void;
-  onSurveyed(command: SurveyedCommand): void;
   onProgress(command: ProgressCommand): void;
   onSteering(): void;
   onSets(batch: SetBatch, index: number, members: readonly string[]): void;
@@ -258,20 +254,12 @@ export class ReplicatedStateMachine implements StateMachine<Outcome> {
         listener.onDigest(command, index);
         return accepted;
       case CommandKind.verify:
-      case CommandKind.verified:
-      case CommandKind.compare:
-      case CommandKind.listing:
-      case CommandKind.compared:
-        listener.onVerification(command, index);
+        listener.onVerify(command, index);
         return accepted;
       case CommandKind.rollCall:
         listener.onRollCall(command, index);
         return accepted;
-      case CommandKind.survey:
-        listener.onSurvey(command, index);
-        return accepted;
-      case CommandKind.surveyed:
-        listener.onSurveyed(command);
+      case CommandKind.retired:
         return accepted;
       case CommandKind.feature:
         return state.raiseFeatureLevel(command);

@@ -21,7 +21,7 @@ export interface FlowCounts {
   readonly unreplicated: Readonly<Partial<Record<UnreplicatedReason, number>>>;
   /** The largest first. */
   readonly classes: readonly FlowClass[];
-  /** The replicated flows that use an untested path. Release 0.5.0 does not count them. */
+  /** The replicated flows that use an untested path. Absent if there are none. */
   readonly onUntestedPaths?: readonly UntestedFlows[];
 }
 

@@ -1,7 +1,9 @@
 import type { FlowFields, FlowRecord } from '@raftwall/flow-table';
-import { pack, unpack } from 'msgpackr';
 import type { KernelView } from '../../base/ports.ts';
-import type { Questions } from '../../cluster/calls/questions.ts';
+import { until } from '../../base/tasks.ts';
+import type { PeerCalls } from '../../cluster/calls/peer-calls.ts';
+import { formats, topic } from '../../cluster/calls/topic.ts';
+import type { NodeContext } from '../../cluster/log/node-context.ts';
 import { sameReply } from '../../replication/flows/flow-place.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../../replication/flows/packed-flows.ts';
 import type { FlowQuery } from '../../views/admin-port.ts';
@@ -12,10 +14,7 @@ import type { UntestedPlace } from '../protection.ts';
 import { type CensusDependencies, uncoveredReason } from './census.ts';
 import { isSession } from './local-programs.ts';
 
-/** `match` asks an active node for the flows of its kernel that a query selects. `has` asks any firewall which of some flows it has: a byte for each, with bit 0 and above it the bits of `Seen`. `SentFindings` follow. */
-export const ExplainTopic = { match: 'match', has: 'has' } as const;
-
-/** The body of an answer to `match`. */
+/** The flows of an active node's kernel that a query selects. */
 export interface Matches {
   /** How many flows match, listed or not. */
   readonly count: number;
@@ -23,57 +22,67 @@ export interface Matches {
   readonly flows: Uint8Array;
   /** For each listed flow: why it is not replicated, or null. */
   readonly reasons: readonly (LossReason | null)[];
-  /** For each listed flow, as the coverage counts it. Release 0.5.0 sends none. */
-  readonly untested?: readonly (readonly UntestedPlace[])[];
-  /** Release 0.5.0 refuses the filter `endpoints` without it. */
-  readonly knowsEndpoints: true;
+  /** For each listed flow, as the coverage counts it. */
+  readonly untested: readonly (readonly UntestedPlace[])[];
 }
 
 /** Those on the path of one flow; null if the firewall runs no path checks. */
 export type FindingsOnPath = readonly PathFinding[] | null;
 
-/** Each finding once, and for each flow the positions of its own. */
-type SentFindings = [findings: PathFinding[], byFlow: (number[] | null)[]];
+/** What one firewall knows of one flow. */
+interface FlowAnswer {
+  /** The bits of `Seen`; null if its kernel lacks the flow. */
+  readonly seen: number | null;
+  readonly findings: FindingsOnPath;
+}
 
+/** `index` is the last log entry that the active node had applied. */
+export const explainMatch = topic(
+  'explain-match',
+  formats.json<FlowQuery & { readonly limit: number }>(),
+  formats.packed<Matches & { readonly index: number }>(),
+);
+
+/** `flows` are from `packFlows`. The firewall first waits for the log entry `index`, because a flow may reach its kernel only with that. */
+export const explainFlows = topic(
+  'explain-flows',
+  formats.packed<{ readonly flows: Uint8Array; readonly index: number }>(),
+  formats.packed<readonly FlowAnswer[]>(),
+);
+
+const catchUpMs = 1_000;
 /** Of one flow. The failures come first. */
 const findingsMax = 4;
 
-export interface ExplainAnswersDependencies {
+export interface ExplainAnswersDependencies extends Pick<NodeContext, 'appliedIndex' | 'clock'> {
   readonly kernel: KernelView;
   readonly table: { find(flow: FlowFields): number };
-  readonly questions: Questions;
+  readonly calls: PeerCalls;
   /** Of the groups in which this node is active. */
   readonly activeGroups: () => readonly CensusDependencies[];
   readonly seenIn: (entry: FlowFields) => number;
   readonly pathFindings: (flows: readonly FlowFields[]) => readonly FindingsOnPath[];
 }
 
-/** Makes a firewall answer the questions of `Explainer`. */
+/** Makes a firewall answer the calls of `Explainer`. */
 export function serveExplain(dependencies: ExplainAnswersDependencies): void {
-  const { questions, kernel, seenIn, pathFindings } = dependencies;
-  questions.serveRead(ExplainTopic.match, async (body) =>
-    pack(await matchKernel(unpack(body), dependencies.activeGroups(), dependencies)),
-  );
-  questions.serveRead(ExplainTopic.has, async (body) => {
-    const flows = unpackFlows(body);
-    const has = new Uint8Array(flows.length);
-    await kernel.lookup(flows, 'original', (position, entry) => {
-      if (sameReply(flows[position]!, entry)) has[position] = 1 | (seenIn(entry) << 1);
-    });
-    return Buffer.concat([has, pack(sentFindings(pathFindings(flows)))]);
+  const { calls, kernel, clock, appliedIndex, seenIn, pathFindings } = dependencies;
+  calls.serve(explainMatch, async (query) => {
+    const matches = await matchKernel(query, dependencies.activeGroups(), dependencies);
+    return { ...matches, index: appliedIndex() };
   });
-}
-
-function sentFindings(all: readonly FindingsOnPath[]): SentFindings {
-  const byFlow = all.map((it) => it?.slice(0, findingsMax));
-  const findings = [...new Set(byFlow.flatMap((it) => it ?? []))];
-  return [findings, byFlow.map((own) => own?.map((it) => findings.indexOf(it)) ?? null)];
-}
-
-/** By flow, from an answer to `has`. */
-export function findingsIn(answer: Uint8Array, flows: number): FindingsOnPath[] {
-  const [findings, byFlow] = unpack(answer.subarray(flows)) as SentFindings;
-  return byFlow.map((positions) => positions?.flatMap((at) => findings[at] ?? []) ?? null);
+  calls.serve(explainFlows, async (request) => {
+    await until(clock, () => appliedIndex() >= request.index, { timeoutMs: catchUpMs });
+    const flows = unpackFlows(request.flows);
+    const seen = new Map<number, number>();
+    await kernel.lookup(flows, 'original', (at, entry) => {
+      if (sameReply(flows[at]!, entry)) seen.set(at, seenIn(entry));
+    });
+    return pathFindings(flows).map((findings, at) => ({
+      seen: seen.get(at) ?? null,
+      findings: findings?.slice(0, findingsMax) ?? null,
+    }));
+  });
 }
 
 interface Match {
@@ -116,7 +125,6 @@ export async function matchKernel(
     flows,
     reasons: listed.map((it) => it.reason),
     untested: listed.map((it) => it.untested),
-    knowsEndpoints: true,
   };
 }
 

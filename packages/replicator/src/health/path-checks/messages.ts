@@ -18,7 +18,7 @@ export interface Leg {
   readonly result: RouteResult;
   /** The route comes with a VIP, or with one of keepalived's rules. */
   readonly comesWith: 'vip' | 'rule' | null;
-  /** How the active node got the interface, and the route with its ip rules. Release 0.5.0 sends neither. */
+  /** How the active node got the interface, and the route with its ip rules. Absent if there is no route. */
   readonly linkOrigin?: Origin;
   readonly parts?: readonly Part[];
   /** The route that it took until lately. */
@@ -37,8 +37,8 @@ export interface Summary {
   readonly plan: readonly PlannedLink[] | null;
   /** For each link of the plan: 2 if neighbors reply there, and otherwise less. */
   readonly hearing: readonly number[];
-  /** Each address of the firewall, with its MAC address. Release 0.5.0 sends none. */
-  readonly macs?: readonly (readonly [address: string, mac: string])[];
+  /** Each address of the firewall, with its MAC address. */
+  readonly macs: readonly (readonly [address: string, mac: string])[];
 }
 
 /** Asks the other firewalls to probe neighbors that do not reply to the sender. */
@@ -161,7 +161,7 @@ const summary = fields({
   }),
   plan: orNull(list(fields({ ...identity, gateways: list(address), hosts: list(address) }))),
   hearing: list(count),
-  macs: optional(list(list(text, 2, 2))),
+  macs: list(list(text, 2, 2)),
 });
 const request = fields({
   id: text,

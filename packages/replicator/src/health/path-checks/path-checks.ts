@@ -273,7 +273,8 @@ export class PathChecks {
   get #layout(): Layout {
     const { network, state, activity, allVips, vips, floating } = this.#dependencies;
     const members = state.members().filter(({ id }) => id !== this.#node);
-    const macsOf = (id: string): Summary['macs'] => this.#peers.all.get(id)?.summary?.macs;
+    const macsOf = (id: string): Summary['macs'] | undefined =>
+      this.#peers.all.get(id)?.summary?.macs;
     const own = {
       node: this.#node,
       isMaster: activity.mastering && this.#active === this.#node,

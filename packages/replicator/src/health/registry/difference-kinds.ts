@@ -66,7 +66,7 @@ export const differenceKinds = {
     severity: 'error',
     title: 'A VIP is on another interface on one firewall',
     cause:
-      'The two interfaces are not in the same network, or both firewalls run release 0.5.0. After a failover, the rules match the wrong packets, or none.',
+      'The two interfaces are not in the same network. After a failover, the rules match the wrong packets, or none.',
     remedy:
       'In keepalived.conf, put the VIP on the interface of its network. If the difference is intended, add `VIP ADDRESS` to comparison.ignore.',
     risksSessions: true,

@@ -1,126 +1,85 @@
+/**
+ * Compares the members' tables flow by flow, while the log keeps changing them.
+ *
+ * A member lists only the rows that have not changed since the barrier. So a listed row was in its table from the barrier until the listing.
+ * A row that is not listed may have been changed or deleted in that time, which proves nothing. The listings therefore have an order:
+ * the reference, then the member, then the reference again, each at a later log index.
+ * - A row is extra if the member lists it, and the reference had not listed it before.
+ * - A row is missing if the member does not list it, and the reference still lists it afterwards.
+ */
 import {
   FlowAttribute,
-  FlowDigest,
   type FlowFields,
   FlowKeyProbe,
   FlowRecord,
-  OperationReader,
+  type FlowTable,
   OperationWriter,
 } from '@raftwall/flow-table';
-import { KeyMemory } from '../../replication/flows/key-memory.ts';
-import type { KeyRanges } from '../../replication/flows/key-ranges.ts';
+import { KeyRanges } from '../../replication/flows/key-ranges.ts';
+import { unpackFlows } from '../../replication/flows/packed-flows.ts';
 import { DifferenceKind, DifferenceList } from '../../replication/resync/difference-list.ts';
+import type { RowsPage, RowsRequest } from './topics.ts';
 
-/** What is read of a table that is compared with another member's. */
-export interface ListedTable {
-  find(flow: FlowFields): number;
-  read(slot: number, into: FlowFields): void;
-  /** Log index of the last change of the row. */
-  localIndex(slot: number): number;
-  keyRange(slot: number): number;
-  forEachPage(cursor: number, limit: number, visit: (slot: number) => void): number;
-}
+/** The rows of the table that one page covers. Those of them that are listed take less than 1 MiB. */
+const pageRows = 4_000;
 
-const pageRows = 2_000;
-/** About 800 flows: what a member compares in one go when it applies the page. */
-const pageBytesMax = 64 * 1024;
-/** Flows that may end while a comparison runs, before it says nothing any more of flows that are missing. */
-const removedMax = 100_000;
-
-/**
- * The rows of some key ranges as they were at a log index, in pages that `TableComparison.onPage` reads. Rows that have
- * changed since are left out, as every member leaves them out.
- */
-export async function* listRows(
-  table: ListedTable,
-  ranges: KeyRanges,
-  index: number,
-): AsyncGenerator<Uint8Array> {
-  const writer = new OperationWriter({ byteLengthMax: pageBytesMax });
+export function pageOfRows(table: FlowTable, request: RowsRequest): Omit<RowsPage, 'index'> {
+  const ranges = new KeyRanges(request.ranges);
+  const writer = new OperationWriter();
   const flow = new FlowRecord();
-  for (let cursor = 0; cursor >= 0; ) {
-    const pages: Uint8Array[] = [];
-    cursor = table.forEachPage(cursor, pageRows, (slot) => {
-      if (!ranges.has(table.keyRange(slot)) || table.localIndex(slot) > index) return;
-      table.read(slot, flow);
-      writer.create(flow);
-      if (writer.hasRoom) return;
-      pages.push(writer.finish());
-      writer.reset();
-    });
-    yield* pages;
-    await nextTurn();
-  }
-  yield writer.finish();
+  const cursor = table.forEachPage(request.cursor, pageRows, (slot) => {
+    if (!ranges.has(table.keyRange(slot)) || table.localIndex(slot) > request.barrierIndex) return;
+    table.read(slot, flow);
+    writer.create(flow);
+  });
+  return { rows: writer.finish(), cursor };
 }
 
-/**
- * Compares this table with the rows that another member lists, both as they were at the log index at which all members begin.
- * Neither has to stand still: a row that has changed since is left out, and a flow that has ended since is not missing.
- */
+/** @returns null if the member does not answer */
+type ReadPage = (member: string, afterIndex: number, cursor: number) => Promise<RowsPage | null>;
+
 export class TableComparison {
-  readonly #table: ListedTable;
-  readonly #ranges: KeyRanges;
-  readonly #index: number;
-  readonly #found: DifferenceList;
-  readonly #listed = new Set<number>();
-  readonly #removed = new KeyMemory(removedMax);
-  readonly #digest = new FlowDigest();
+  readonly #readPage: ReadPage;
   readonly #probe = new FlowKeyProbe();
-  readonly #reader = new OperationReader();
-  readonly #row = new FlowRecord();
+  /** The highest log index at which a page was read. */
+  #index = 0;
 
-  /** @param index of the log, which is applied up to it. */
-  constructor(
-    options: { readonly ranges: KeyRanges; readonly index: number; readonly namedMax: number },
-    table: ListedTable,
-  ) {
-    this.#ranges = options.ranges;
-    this.#index = options.index;
-    this.#found = new DifferenceList(options.namedMax);
-    this.#table = table;
+  constructor(readPage: ReadPage) {
+    this.#readPage = readPage;
   }
 
-  /** The flow is about to leave the table. */
-  noteRemoved(flow: FlowFields): void {
-    if (this.#removed.isFull || !this.#ranges.has(this.#digest.rangeOf(flow))) return;
-    this.#removed.remember(this.#probe.set(flow));
+  /** @returns null if one of the two has stopped answering */
+  async run(reference: string, member: string, namedMax: number): Promise<DifferenceList | null> {
+    const found = new DifferenceList(namedMax);
+    const unmatched = new Map<string, FlowRecord>();
+    if (!(await this.#list(reference, (key, flow) => unmatched.set(key, flow)))) return null;
+
+    const isListed = await this.#list(member, (key, flow) => {
+      const expected = unmatched.get(key);
+      unmatched.delete(key);
+      if (expected === undefined) return found.add(DifferenceKind.extra, flow);
+      const attributes = differentAttributes(expected, flow);
+      if (attributes !== 0) found.add(DifferenceKind.different, flow, attributes);
+    });
+    if (!isListed) return null;
+    if (unmatched.size === 0) return found;
+
+    const isListedAgain = await this.#list(reference, (key, flow) => {
+      if (unmatched.has(key)) found.add(DifferenceKind.missing, flow);
+    });
+    return isListedAgain ? found : null;
   }
 
-  /** Compares a page of the other member's rows. @throws {FlowCodecError} If it is malformed. */
-  onPage(page: Uint8Array): void {
-    const reader = this.#reader.reset(page);
-    while (reader.next()) this.#onListed(reader.fields);
-  }
-
-  /** The other member has listed all: what is left here is too many. */
-  async finish(): Promise<DifferenceList> {
-    const table = this.#table;
+  /** @returns whether the member has sent all pages */
+  async #list(member: string, visit: (key: string, flow: FlowRecord) => void): Promise<boolean> {
     for (let cursor = 0; cursor >= 0; ) {
-      cursor = table.forEachPage(cursor, pageRows, (slot) => {
-        if (!this.#ranges.has(table.keyRange(slot)) || this.#listed.has(slot)) return;
-        if (table.localIndex(slot) > this.#index) return;
-        table.read(slot, this.#row);
-        this.#found.add(DifferenceKind.extra, this.#row);
-      });
-      await nextTurn();
+      const page = await this.#readPage(member, this.#index, cursor);
+      if (page === null) return false;
+      for (const flow of unpackFlows(page.rows)) visit(this.#probe.set(flow).text(), flow);
+      this.#index = page.index;
+      cursor = page.cursor;
     }
-    return this.#found;
-  }
-
-  #onListed(flow: FlowFields): void {
-    const table = this.#table;
-    const slot = table.find(flow);
-    if (slot < 0) {
-      if (this.#removed.isFull || this.#removed.has(this.#probe.set(flow))) return;
-      this.#found.add(DifferenceKind.missing, flow);
-      return;
-    }
-    this.#listed.add(slot);
-    if (table.localIndex(slot) > this.#index) return;
-    table.read(slot, this.#row);
-    const attributes = differentAttributes(flow, this.#row);
-    if (attributes !== 0) this.#found.add(DifferenceKind.different, this.#row, attributes);
+    return true;
   }
 }
 
@@ -147,8 +106,4 @@ function packed(which: 0 | 1, flow: FlowFields, attributes: number): Uint8Array 
   writer.create(flow);
   flow.attributes = all;
   return writer.view();
-}
-
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,143 +1,69 @@
-import { type DigestSummary, type FlowFields, FlowRecord } from '@raftwall/flow-table';
-import { countBy, type ReplicatorCounters } from '../../base/metrics.ts';
-import type { Clock, Consensus, Logger } from '../../base/ports.ts';
-import { giveAnswer } from '../../cluster/calls/answer.ts';
-import {
-  type Command,
-  CommandKind,
-  type CompareCommand,
-  type ComparedCommand,
-  encodeCommand,
-  type ListingCommand,
-  type VerificationCommand,
-  type VerifiedCommand,
-  type VerifyCommand,
-} from '../../cluster/log/command.ts';
-import { KeyRanges } from '../../replication/flows/key-ranges.ts';
+import { type FlowFields, FlowRecord } from '@raftwall/flow-table';
+import type { ChecksOptions } from '../../base/options.ts';
+import { pause, until } from '../../base/tasks.ts';
+import type { PeerCalls } from '../../cluster/calls/peer-calls.ts';
+import type { NodeContext } from '../../cluster/log/node-context.ts';
 import { DifferenceList, decodeDifferences } from '../../replication/resync/difference-list.ts';
-import { type ListedTable, listRows, TableComparison } from './table-comparison.ts';
+import { pageOfRows } from './table-comparison.ts';
+import type { Differences, KernelResult, RowsPage, RowsRequest } from './topics.ts';
+import { verifyKernel, verifyRepair, verifyRows } from './topics.ts';
 
-export interface VerificationAnswersOptions {
-  readonly node: string;
-  /** What differs is looked at once more after so long: what is under way has come through by then. */
-  readonly settleMs: number;
-  /** Differences that one answer names; all are counted. At most 4,000, as an answer is one entry of the log. */
-  readonly differencesMax: number;
-  /** How long members are waited for that do not answer. */
-  readonly answerMs: number;
-}
+export type VerificationAnswersOptions = Pick<
+  ChecksOptions,
+  'settleMs' | 'differencesMax' | 'answerMs'
+>;
 
-/** Where the active node says anew what every table is to have. */
+/** Proposes a flow or its delete again, if this node is active for it. */
 interface TableRepair {
   made(flow: FlowFields): void;
   gone(flow: FlowFields): void;
-  /** Behind the last. */
+  /** Call it after the last flow. */
   flush(): void;
 }
 
-export interface VerificationAnswersDependencies {
-  readonly consensus: Consensus;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly counters: ReplicatorCounters;
-  readonly table: ListedTable & { digest(): DigestSummary };
-  /** Compares this kernel with the table; null while that cannot be, and on a witness, which has none (rule V10). */
+export interface VerificationAnswersDependencies
+  extends Pick<NodeContext, 'appliedIndex' | 'clock' | 'table'> {
+  readonly calls: PeerCalls;
+  /** Compares this kernel with the table. null while that is not possible. */
   readonly inspect: (namedMax: number) => Promise<DifferenceList | null>;
-  /** Compares them and mends what differs. */
+  /** Resyncs this kernel. */
   readonly repair: () => Promise<void>;
   readonly tableRepair: TableRepair;
 }
 
-const noRows = new Uint8Array(0);
+/** Several members may be running `verify` at a time. */
+const barriersMax = 16;
 
-/** What one member does when somebody verifies the cluster. */
+/** A member's side of `verify`. */
 export class VerificationAnswers {
   readonly #options: VerificationAnswersOptions;
   readonly #dependencies: VerificationAnswersDependencies;
-  readonly #row = new FlowRecord();
-  /** What this table is compared with, for whoever asked last. */
-  #comparison: { readonly request: string; readonly table: TableComparison } | null = null;
-  /** The request whose finds are mended: by the active node of each flow's group. */
-  #mended: string | null = null;
+  /** By request, the newest last. */
+  readonly #barriers = new Map<string, Pick<KernelResult, 'index' | 'ranges'>>();
 
   constructor(options: VerificationAnswersOptions, dependencies: VerificationAnswersDependencies) {
+    const { calls } = dependencies;
     this.#options = options;
     this.#dependencies = dependencies;
+    calls.serve(verifyKernel, ({ request, repair }) => this.#verifyKernel(request, repair));
+    calls.serve(verifyRows, (request) => this.#listRows(request));
+    calls.serve(verifyRepair, (differences) => this.#repairTables(differences));
   }
 
-  onApplied(command: VerificationCommand, index: number): void {
-    if (command.kind === CommandKind.verify) this.prepare(command)();
-    else if (command.kind === CommandKind.compare) this.#onCompare(command, index);
-    else if (command.kind === CommandKind.listing) this.#onListing(command);
-    else if (command.kind === CommandKind.compared) this.#onCompared(command);
+  /** All tables must be equal at this entry, so the digest is kept for the caller. */
+  onBarrier(request: string, index: number): void {
+    const { buffer, byteOffset, byteLength } = this.#dependencies.table.digest().ranges;
+    this.#barriers.set(request, { index, ranges: new Uint8Array(buffer, byteOffset, byteLength) });
+    const [oldest] = this.#barriers.keys();
+    if (this.#barriers.size > barriersMax) this.#barriers.delete(oldest!);
   }
 
-  noteRemoved(flow: FlowFields): void {
-    this.#comparison?.table.noteRemoved(flow);
-  }
-
-  /**
-   * This table is now what every table must be at this entry.
-   *
-   * @returns what gives the answer
-   */
-  prepare({ request, repair }: VerifyCommand): () => void {
-    const { ranges } = this.#dependencies.table.digest();
-    return () => this.#inBackground('verified', () => this.#answerVerify(request, repair, ranges));
-  }
-
-  /** From here on this table is compared, or listed, as it is at this entry. */
-  #onCompare({ request, reference, repair, ranges: bytes }: CompareCommand, index: number): void {
-    const { table } = this.#dependencies;
-    const { node, differencesMax: namedMax } = this.#options;
-    const ranges = new KeyRanges(bytes);
-    const isReference = reference === node;
-    this.#mended = repair ? request : null;
-    this.#comparison = isReference
-      ? null
-      : { request, table: new TableComparison({ ranges, index, namedMax }, table) };
-    if (isReference) this.#inBackground('listing', () => this.#list(request, ranges, index));
-  }
-
-  #onListing({ request, rows, isLast }: ListingCommand): void {
-    const comparison = this.#comparison;
-    if (comparison?.request !== request) return;
-    if (rows.length > 0) this.#try('listing', () => comparison.table.onPage(rows));
-    if (isLast) this.#inBackground('compared', () => this.#answerCompare(comparison));
-  }
-
-  /**
-   * The table of a group's active node is right, also where another one's was the reference. What is said anew is the same for every
-   * table that has it already.
-   */
-  #onCompared({ request, differences }: ComparedCommand): void {
-    if (request !== this.#mended) return;
-    const { table, tableRepair } = this.#dependencies;
-    this.#try('repair', () => {
-      for (const { flow } of decodeDifferences(differences)) {
-        const slot = table.find(flow);
-        if (slot < 0) tableRepair.gone(flow);
-        else {
-          table.read(slot, this.#row);
-          tableRepair.made(this.#row);
-        }
-      }
-      tableRepair.flush();
-    });
-  }
-
-  async #answerVerify(request: string, repair: boolean, ranges: Uint32Array): Promise<void> {
+  async #verifyKernel(request: string, repair: boolean): Promise<KernelResult | undefined> {
+    await this.#untilApplied(() => this.#barriers.has(request));
+    const barrier = this.#barriers.get(request);
+    if (barrier === undefined) return undefined;
     if (repair) await this.#dependencies.repair();
-    const found = await this.#inspect();
-    const { missing, extra, different } = found;
-    await this.#answer({
-      kind: CommandKind.verified,
-      request,
-      node: this.#options.node,
-      ...{ missing, extra, different },
-      ranges: new Uint8Array(ranges.buffer, ranges.byteOffset, ranges.byteLength),
-      differences: found.encode(),
-    });
+    return { ...barrier, ...differencesOf(await this.#inspect()) };
   }
 
   /** Under load, each dump finds other changes that are on their way. */
@@ -146,56 +72,42 @@ export class VerificationAnswers {
     const { differencesMax, settleMs } = this.#options;
     const first = (await inspect(Number.POSITIVE_INFINITY)) ?? new DifferenceList(0);
     if (first.count === 0) return first;
-    await new Promise<void>((resolve) => clock.setTimer(settleMs, resolve));
+    await pause(clock, settleMs);
     const second = (await inspect(Number.POSITIVE_INFINITY)) ?? first;
     return second.lasting(first, differencesMax);
   }
 
-  async #list(request: string, ranges: KeyRanges, index: number): Promise<void> {
-    const kind = CommandKind.listing;
-    for await (const rows of listRows(this.#dependencies.table, ranges, index)) {
-      await this.#propose({ kind, request, isLast: false, rows });
+  async #listRows(request: RowsRequest): Promise<RowsPage | undefined> {
+    const { table, appliedIndex, clock } = this.#dependencies;
+    // A call to this member itself would otherwise walk the whole table in one turn of the event loop.
+    await pause(clock, 0);
+    if (!(await this.#untilApplied(() => appliedIndex() >= request.afterIndex))) return undefined;
+    return { ...pageOfRows(table, request), index: appliedIndex() };
+  }
+
+  /** The table of a group's active node is right, also if another member was the reference. */
+  #repairTables(differences: Uint8Array): true {
+    const { table, tableRepair } = this.#dependencies;
+    const row = new FlowRecord();
+    for (const { flow } of decodeDifferences(differences)) {
+      const slot = table.find(flow);
+      if (slot < 0) tableRepair.gone(flow);
+      else {
+        table.read(slot, row);
+        tableRepair.made(row);
+      }
     }
-    await this.#propose({ kind, request, isLast: true, rows: noRows });
+    tableRepair.flush();
+    return true;
   }
 
-  async #answerCompare(comparison: { request: string; table: TableComparison }): Promise<void> {
-    const found = await comparison.table.finish();
-    if (this.#comparison === comparison) this.#comparison = null;
-    const { missing, extra, different } = found;
-    await this.#answer({
-      kind: CommandKind.compared,
-      request: comparison.request,
-      node: this.#options.node,
-      ...{ missing, extra, different },
-      differences: found.encode(),
-    });
+  #untilApplied(isApplied: () => boolean): Promise<boolean> {
+    const timeoutMs = this.#options.answerMs;
+    return until(this.#dependencies.clock, isApplied, { timeoutMs, lookMs: 5 });
   }
+}
 
-  #answer(command: VerifiedCommand | ComparedCommand): Promise<void> {
-    return giveAnswer(command, this.#options.answerMs, this.#dependencies);
-  }
-
-  async #propose(command: Command): Promise<void> {
-    await this.#dependencies.consensus.propose(encodeCommand(command));
-  }
-
-  /** Whoever asked waits only for so long, and may ask again. */
-  #inBackground(what: string, answer: () => Promise<void>): void {
-    void answer().catch((error) => this.#onFailure(what, error));
-  }
-
-  #try(what: string, work: () => void): void {
-    try {
-      work();
-    } catch (error) {
-      this.#onFailure(what, error);
-    }
-  }
-
-  #onFailure(what: string, error: unknown): void {
-    this.#comparison = null;
-    countBy(this.#dependencies.counters.retries, what);
-    this.#dependencies.logger.warn({ err: error, what }, 'Could not answer a verify request');
-  }
+export function differencesOf(found: DifferenceList): Differences {
+  const { missing, extra, different } = found;
+  return { missing, extra, different, differences: found.encode() };
 }

@@ -1,192 +1,169 @@
-import type { FlowFields } from '@raftwall/flow-table';
-import { LateAnswer, type LateAnswerDependencies } from '../../cluster/calls/late-answer.ts';
+import type { ChecksOptions } from '../../base/options.ts';
+import { pause, Turns } from '../../base/tasks.ts';
 import { proposeRequest } from '../../cluster/calls/propose-request.ts';
-import type { ClusterState } from '../../cluster/log/cluster-state.ts';
-import {
-  CommandKind,
-  type ComparedCommand,
-  type VerificationCommand,
-  type VerifiedCommand,
-} from '../../cluster/log/command.ts';
+import { CommandKind } from '../../cluster/log/command-kind.ts';
+import type { NodeContext } from '../../cluster/log/node-context.ts';
 import { KeyRanges } from '../../replication/flows/key-ranges.ts';
 import type { VerifyReport } from '../../views/admin-port.ts';
 import type { NodeStatus } from '../../views/status.ts';
-import { isAnswerAwaited } from './awaited-members.ts';
-import {
-  VerificationAnswers,
-  type VerificationAnswersDependencies,
-  type VerificationAnswersOptions,
+import { TableComparison } from './table-comparison.ts';
+import { verifyKernel, verifyRepair, verifyRows } from './topics.ts';
+import type {
+  VerificationAnswersDependencies,
+  VerificationAnswersOptions,
 } from './verification-answers.ts';
-import { type Finding, reportOf } from './verify-report.ts';
+import { differencesOf, VerificationAnswers } from './verification-answers.ts';
+import type { Finding } from './verify-report.ts';
+import { reportOf } from './verify-report.ts';
 
-export interface VerificationOptions extends VerificationAnswersOptions {
-  /** Flows of differing key ranges that the reference lists; ranges beyond are only counted. */
-  readonly listedFlowsMax: number;
+export interface VerificationOptions
+  extends VerificationAnswersOptions,
+    Pick<ChecksOptions, 'listedFlowsMax'> {
+  readonly node: string;
 }
 
 export interface VerificationDependencies
   extends VerificationAnswersDependencies,
-    LateAnswerDependencies {
-  /** The node whose kernel is the truth, null for none. */
+    Pick<NodeContext, 'consensus' | 'newId'> {
+  /** The node whose kernel is authoritative; null if there is none. */
   readonly active: () => string | null;
-  readonly state: ClusterState;
-  readonly newId: () => string;
 }
 
 type VerifyProgress = NonNullable<NodeStatus['verifying']>;
 
-interface Asked {
-  readonly request: string;
-  readonly verified: Map<string, VerifiedCommand>;
-  readonly compared: Map<string, ComparedCommand>;
-}
-
-const pollMs = 50;
-/** Behind so many rounds of repair, what differs still is reported. */
+/** After so many rounds of repair, the remaining differences are reported. */
 const repairRoundsMax = 8;
 
 /**
- * Compares kernels with tables, and the members' tables with one another: first by the digests of their key ranges at one log
- * index, then, in ranges that differ, flow by flow with the rows that one member lists. The log carries questions and
- * answers, so that every member is asked wherever it is, and no table has to stand still (docs/internals/verify.md).
+ * Compares each member's kernel with its table, and the members' tables with each other (docs/internals/verify.md). One log entry is the
+ * barrier at which all tables must be equal. Everything else is a call.
  */
 export class Verification {
+  readonly answers: VerificationAnswers;
+  /** null while this node runs no verification. */
+  progress: VerifyProgress | null = null;
   readonly #options: VerificationOptions;
   readonly #dependencies: VerificationDependencies;
-  readonly #own: VerificationAnswers;
-  #asked: Asked | null = null;
-  #progress: VerifyProgress | null = null;
-  #tail: Promise<unknown> = Promise.resolve();
-  /** Comparisons that have not begun, by whether they mend. */
+  readonly #turns = new Turns();
+  /** The verifications that have not begun, by whether they repair. */
   readonly #waiting = new Map<boolean, Promise<VerifyReport>>();
-  readonly #lateAnswer: LateAnswer;
 
   constructor(options: VerificationOptions, dependencies: VerificationDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
-    this.#own = new VerificationAnswers(options, dependencies);
-    this.#lateAnswer = new LateAnswer(dependencies);
-  }
-
-  /** null while nobody has asked this node. */
-  get progress(): VerifyProgress | null {
-    return this.#progress;
+    this.answers = new VerificationAnswers(options, dependencies);
   }
 
   /**
-   * Asks every member and waits for their answers; one question after the other. Whoever wants the same as one that still waits
-   * shares its report: each costs a dump of every kernel, and so no more than three are ever asked for.
+   * Each verification costs a dump of every kernel. So they run one at a time, and callers share one that is still waiting.
    *
-   * @param repair Whether each member mends its kernel first, and the active node of each group then the tables.
-   * @throws {Error} If a question cannot be committed: there is no quorum.
+   * @param repair each member resyncs its kernel first, and the active node of each group then repairs the tables
+   * @throws {Error} If the barrier cannot be committed.
    */
   run(repair: boolean): Promise<VerifyReport> {
     const waiting = this.#waiting.get(repair);
     if (waiting !== undefined) return waiting;
-    const run = this.#tail.then(() => {
+    const run = this.#turns.take(() => {
       this.#waiting.delete(repair);
       return this.#rounds(repair);
     });
     this.#waiting.set(repair, run);
-    this.#tail = run.catch(() => undefined);
     return run;
   }
 
-  /** What members ask and answer, in log order; this one hears its own words too. */
-  onApplied(command: VerificationCommand, index: number): void {
-    if (command.kind === CommandKind.verified) this.#onVerified(command);
-    else if (command.kind === CommandKind.compared) this.#onCompared(command);
-    if (index > this.#dependencies.replayedUntil()) this.#own.onApplied(command, index);
-    else if (command.kind === CommandKind.verify) {
-      this.#lateAnswer.postpone(this.#own.prepare(command));
-    }
-  }
-
-  check(): void {
-    this.#lateAnswer.check();
-  }
-
-  /** A flow is about to leave the table. */
-  noteRemoved(flow: FlowFields): void {
-    this.#own.noteRemoved(flow);
-  }
-
   async #rounds(repair: boolean): Promise<VerifyReport> {
+    const { calls, clock } = this.#dependencies;
     try {
       for (let round = 1; ; round += 1) {
         const finding = await this.#round(repair);
-        const isMended = repair && finding.rangesCompared.size > 0;
-        if (!isMended || round === repairRoundsMax) return reportOf(finding);
-        await this.#pause(this.#options.settleMs);
+        const needsRepair = repair && finding.rangesCompared.size > 0;
+        if (!needsRepair || round === repairRoundsMax) return reportOf(finding);
+        for (const { differences } of finding.compared.values())
+          await calls.askAll(
+            [...finding.verified.keys()],
+            verifyRepair,
+            differences,
+            this.#options.answerMs,
+          );
+        await pause(clock, this.#options.settleMs);
       }
     } finally {
-      this.#asked = null;
-      this.#progress = null;
+      this.progress = null;
     }
   }
 
   async #round(repair: boolean): Promise<Finding> {
-    const { consensus, active: activeNow } = this.#dependencies;
+    const { consensus, newId } = this.#dependencies;
     const members = consensus.status().members.map(({ id }) => id);
-    const request = this.#dependencies.newId();
-    const asked: Asked = { request, verified: new Map(), compared: new Map() };
-    this.#asked = asked;
-    await proposeRequest({ kind: CommandKind.verify, request, repair }, this.#dependencies);
-    await this.#wait('kernels', asked.verified, members);
-    const active = activeNow();
-    const reference = active !== null && asked.verified.has(active) ? active : this.#options.node;
-    const rangesCompared = await this.#askForFlows(asked, reference, repair);
-    return { members, active, reference, ...asked, rangesCompared };
+    const request = newId();
+    await proposeRequest({ kind: CommandKind.verify, request }, this.#dependencies);
+    const verified = await this.#askEach('kernels', members, (id) =>
+      this.#dependencies.calls.askConnected(
+        id,
+        verifyKernel,
+        { request, repair },
+        this.#options.answerMs,
+      ),
+    );
+    const active = this.#dependencies.active();
+    const reference = active !== null && verified.has(active) ? active : this.#options.node;
+    return {
+      members,
+      active,
+      reference,
+      verified,
+      ...(await this.#compareTables(verified, reference)),
+    };
   }
 
-  /** @returns the key ranges that were compared flow by flow: of those in which any table differs, as many as are not too much. */
-  async #askForFlows(asked: Asked, reference: string, repair: boolean): Promise<KeyRanges> {
-    const { request, verified, compared } = asked;
-    const own = verified.get(reference)?.ranges;
+  /** Compares flow by flow the first of the key ranges in which a table differs from that of the reference. */
+  async #compareTables(
+    verified: Finding['verified'],
+    reference: string,
+  ): Promise<Pick<Finding, 'compared' | 'rangesCompared'>> {
+    const { listedFlowsMax, differencesMax, answerMs } = this.#options;
+    const expected = verified.get(reference);
     const different = new KeyRanges();
-    if (own === undefined) return different;
-    for (const { ranges } of verified.values())
-      different.addAll(KeyRanges.inWhichDiffer(ranges, own));
-    if (different.size === 0) return different;
-    const some = different.within(this.#options.listedFlowsMax, own);
-    const kind = CommandKind.compare;
-    const question = { kind, request, reference, ranges: some.bytes, repair };
-    await proposeRequest(question, this.#dependencies);
-    const others = [...verified.keys()].filter((id) => id !== reference);
-    await this.#wait('tables', compared, others);
-    return some;
-  }
-
-  async #wait(
-    phase: VerifyProgress['phase'],
-    answers: ReadonlyMap<string, unknown>,
-    asked: readonly string[],
-  ): Promise<void> {
-    const { clock, consensus } = this.#dependencies;
-    const startMs = clock.nowMs();
-    for (;;) {
-      this.#progress = { phase, answered: answers.size, asked: asked.length };
-      const missing = asked.filter((id) => !answers.has(id));
-      const waitedMs = clock.nowMs() - startMs;
-      if (!isAnswerAwaited(consensus, missing, waitedMs) || waitedMs >= this.#options.answerMs)
-        return;
-      await this.#pause(pollMs);
+    if (expected === undefined) return { compared: new Map(), rangesCompared: different };
+    const members: string[] = [];
+    for (const [id, { ranges }] of verified) {
+      const own = KeyRanges.inWhichDiffer(ranges, expected.ranges);
+      different.addAll(own);
+      if (own.size > 0) members.push(id);
     }
+
+    const rangesCompared = different.within(listedFlowsMax, expected.ranges);
+    const selection = { ranges: rangesCompared.bytes, barrierIndex: expected.index };
+    const compared = await this.#askEach('tables', members, async (id) => {
+      const comparison = new TableComparison((member, afterIndex, cursor) =>
+        this.#dependencies.calls.askConnected(
+          member,
+          verifyRows,
+          { ...selection, afterIndex, cursor },
+          answerMs,
+        ),
+      );
+      const found = await comparison.run(reference, id, differencesMax);
+      return found && differencesOf(found);
+    });
+    return { compared, rangesCompared };
   }
 
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#dependencies.clock.setTimer(ms, resolve));
-  }
-
-  #onVerified(command: VerifiedCommand): void {
-    if (this.#asked?.request !== command.request) return;
-    const [ranges, differences] = [command.ranges.slice(), command.differences.slice()];
-    this.#asked.verified.set(command.node, { ...command, ranges, differences });
-  }
-
-  #onCompared(command: ComparedCommand): void {
-    if (this.#asked?.request !== command.request) return;
-    const differences = command.differences.slice();
-    this.#asked.compared.set(command.node, { ...command, differences });
+  /** Counts the answers in `progress` as they come. */
+  async #askEach<Answer>(
+    phase: VerifyProgress['phase'],
+    members: readonly string[],
+    ask: (member: string) => Promise<Answer | null>,
+  ): Promise<Map<string, Answer>> {
+    const answers = new Map<string, Answer>();
+    this.progress = { phase, answered: 0, asked: members.length };
+    await Promise.all(
+      members.map(async (id) => {
+        const answer = await ask(id);
+        if (answer !== null) answers.set(id, answer);
+        this.progress = { phase, answered: answers.size, asked: members.length };
+      }),
+    );
+    return answers;
   }
 }

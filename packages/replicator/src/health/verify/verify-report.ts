@@ -1,4 +1,3 @@
-import type { ComparedCommand, VerifiedCommand } from '../../cluster/log/command.ts';
 import { KeyRanges } from '../../replication/flows/key-ranges.ts';
 import {
   type Difference,
@@ -14,15 +13,16 @@ import type {
 } from '../../views/admin-port.ts';
 import { viewFlow } from '../../views/flow-view.ts';
 import type { NodeStatus } from '../../views/status.ts';
+import type { Differences, KernelResult } from './topics.ts';
 
-/** What the members have said in one round. */
+/** The results of one round. */
 export interface Finding {
   readonly members: readonly string[];
   readonly active: string | null;
   /** With whose table the others were compared. */
   readonly reference: string;
-  readonly verified: ReadonlyMap<string, VerifiedCommand>;
-  readonly compared: ReadonlyMap<string, ComparedCommand>;
+  readonly verified: ReadonlyMap<string, KernelResult>;
+  readonly compared: ReadonlyMap<string, Differences>;
   /** Key ranges that were compared flow by flow. */
   readonly rangesCompared: KeyRanges;
 }
@@ -60,16 +60,20 @@ export function completeReport(
 
 function withMemberStatus(
   report: VerifyNodeReport,
-  { members, groups, routed, health }: NodeStatus,
+  { members, groups, routed, health, version: ownVersion }: NodeStatus,
 ): VerifyNodeReport {
   const {
+    reachable,
+    version,
     connectionError,
     traffic = null,
     trial,
   } = members.find(({ id }) => id === report.node) ?? {};
   const isStandby = groups.some(({ active }) => active !== report.node);
+  const isOfOtherRelease = reachable && version && version !== ownVersion;
   return {
     ...report,
+    ...(!report.answered && isOfOtherRelease && { skippedVersion: version }),
     ...(routed && { traffic }),
     ...(!report.answered && connectionError && { connectionError }),
     ...(health.trial && trial && isStandby && { kernelIgnored: true }),
@@ -80,7 +84,7 @@ function isEqual(nodes: readonly VerifyNodeReport[], sets: readonly SetVerificat
   const ignored = nodes.filter(({ kernelIgnored }) => kernelIgnored).map(({ node }) => node);
   const inKernels = [...nodes, ...sets].filter(({ node }) => !ignored.includes(node));
   return (
-    nodes.every(({ answered, tableRanges }) => answered && tableRanges === 0) &&
+    nodes.every((it) => it.skippedVersion || (it.answered && it.tableRanges === 0)) &&
     sets.every(({ error }) => error === null) &&
     inKernels.every(({ missing, extra, different }) => missing + extra + different === 0)
   );

@@ -18,13 +18,11 @@ type Request =
   | {
       readonly verb: 'watch';
       readonly keys: readonly string[];
-      readonly services?: readonly Endpoint[];
+      readonly services: readonly Endpoint[];
     }
   | { readonly verb: 'read' | 'end' };
 
 interface Answer extends Partial<Reading> {
-  /** It counts the services too. Release 0.5.0 does not. */
-  readonly hasServices?: true;
   readonly error?: string;
 }
 
@@ -133,9 +131,9 @@ export class CounterService {
         await this.watch(
           request.drill,
           await entriesOf(request.keys, this.#dependencies.kernel.scan),
-          request.services ?? [],
+          request.services,
         );
-        return { hasServices: true };
+        return {};
       case 'read':
         return await this.read(request.drill);
       case 'end':

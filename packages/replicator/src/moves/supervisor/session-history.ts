@@ -3,8 +3,7 @@ interface DirectionCounts {
   arrived: number;
   forwarded: number;
   acked: number;
-  /** Release 0.5.0 does not count it. */
-  closed?: number;
+  closed: number;
   /** The outgoing interface; empty until a packet has left. */
   exit: string;
 }
@@ -26,12 +25,12 @@ export function sumOf(entries: readonly SessionCounts[]): SessionCounts {
   for (const counts of entries) {
     for (const side of sides) {
       const total = sum[side];
-      const { arrived, forwarded, acked, closed = 0, exit } = counts[side];
+      const { arrived, forwarded, acked, closed, exit } = counts[side];
       total.arrived += arrived;
       total.forwarded += forwarded;
       // The first number of a later entry may be one that an earlier entry has counted.
       total.acked += total.acked === 0 ? acked : Math.max(0, acked - 1);
-      total.closed = (total.closed ?? 0) + closed;
+      total.closed += closed;
       total.exit ||= exit;
     }
   }
@@ -74,7 +73,7 @@ export class SessionHistory {
   note(round: number, counts: SessionCounts): void {
     let newAcks = 0;
     for (const side of sides) {
-      const { arrived, forwarded, acked, closed = 0, exit } = counts[side];
+      const { arrived, forwarded, acked, closed, exit } = counts[side];
       this.isClosed ||= closed > 0;
       this.arrived[side].note(round, arrived);
       this.forwarded[side].note(round, forwarded);

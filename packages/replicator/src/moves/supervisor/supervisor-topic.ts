@@ -26,7 +26,7 @@ export interface MoveOutcome {
 }
 
 /**
- * To the origin. It answers when the move may begin. Release 0.5.0 knows none of these topics, so its moves are not judged.
+ * To the origin. It answers when the move may begin.
  * It answers `failback` if it is busy with one, and `busy` for any other move.
  */
 export const beginMove = topic<MovePlan, 'begun' | 'busy' | 'failback'>(

@@ -119,9 +119,7 @@ export class TrafficJudge {
     } as const;
     await counters.watch(id, sessions, request.services);
     const started = new Map(targets.map((it) => [it, counters.ask(it, id, request)]));
-    const starts = await Promise.allSettled(started.values());
-    // Release 0.5.0 counts no new connections.
-    const isOlder = starts.some((it) => it.status === 'fulfilled' && !it.value.hasServices);
+    await Promise.allSettled(started.values());
     const readTargets = async (): Promise<Reading> => {
       // Free paths may lead through any of them.
       const counting = mover === 'free' ? targets : [move.target];
@@ -141,7 +139,7 @@ export class TrafficJudge {
       mover,
       undo: undoOf(move.plan),
     };
-    const watch = new SessionWatch(scene, isOlder ? sessions : [...sessions, ...services], {
+    const watch = new SessionWatch(scene, [...sessions, ...services], {
       read: (firewall) => (firewall === 'origin' ? counters.read(id) : readTargets()),
       isHookRunning: () => member.parts.firewall?.hook?.isMoving ?? false,
       pathFailure: () =>

@@ -1,11 +1,11 @@
 import type { FlowFields } from '@raftwall/flow-table';
-import { pack, unpack } from 'msgpackr';
 import { RefusalError } from '../../base/errors.ts';
 import { Turns } from '../../base/tasks.ts';
-import { requireQuorum, throughLog } from '../../cluster/calls/quorum.ts';
+import { requireQuorum } from '../../cluster/calls/quorum.ts';
 import { isWitness } from '../../cluster/log/cluster-state.ts';
 import { standbysOf } from '../../health/coverage/coverage-board.ts';
-import { ExplainTopic, findingsIn, type Matches } from '../../health/coverage/explain-answers.ts';
+import type { Matches } from '../../health/coverage/explain-answers.ts';
+import { explainFlows, explainMatch } from '../../health/coverage/explain-answers.ts';
 import { type FoundFlow, survivalOf } from '../../health/coverage/flow-survival.ts';
 import { Seen } from '../../health/traffic/carried-flows.ts';
 import { packFlows, unpackFlows } from '../../replication/flows/packed-flows.ts';
@@ -21,6 +21,8 @@ export const explainLimits = { default: 20, max: 250 } as const;
 
 /** Each request costs a dump of the active kernel, so they run one at a time. */
 const requestsMax = 4;
+
+const answerMs = 15_000;
 
 type LimitedQuery = FlowQuery & { readonly limit: number };
 
@@ -60,7 +62,7 @@ export class Explainer {
 
   async #explain(query: LimitedQuery): Promise<Explanation> {
     try {
-      return await throughLog(this.#askCluster(query));
+      return await this.#askCluster(query);
     } catch (error) {
       const { flows } = this.#node.parts;
       if (!(error instanceof RefusalError) || !flows?.groupsInCharge().length) throw error;
@@ -86,7 +88,7 @@ export class Explainer {
   }
 
   async #askCluster(query: LimitedQuery): Promise<Explanation> {
-    const { consensus, questions } = this.#node.parts;
+    const { consensus, calls } = this.#node.parts;
     const { state } = this.#node.dependencies;
     await requireQuorum(this.#node, 'without a quorum, explain works only on the MASTER');
     const { members } = consensus.status();
@@ -96,25 +98,24 @@ export class Explainer {
         unpackFlows(flows).map((flow, at) => ({
           active,
           flow,
-          judged: { reason: reasons[at] ?? null, untested: untested?.[at] ?? [] },
+          judged: { reason: reasons[at] ?? null, untested: untested[at] ?? [] },
         })),
       )
       .slice(0, query.limit);
     const firewalls = members.filter(({ id }) => !isWitness(state.member(id)));
     const asked = firewalls.filter(({ reachable }) => reachable).map(({ id }) => id);
-    const has = await questions.ask(
-      asked,
-      ExplainTopic.has,
-      packFlows(listed.map((it) => it.flow)),
-    );
+    const request = {
+      flows: packFlows(listed.map((it) => it.flow)),
+      index: Math.max(...matches.map((it) => it.index)),
+    };
+    const answers = await calls.askAll(asked, explainFlows, request, answerMs);
     const status = consensus.status();
     const { routed: isRouted, health } = this.#status();
-    const findings = [...has].map(([id, it]) => ({ id, byFlow: findingsIn(it, listed.length) }));
     const flows = listed.map(({ active, flow, judged }, at) => {
-      const holders = asked.filter((id) => has.get(id)?.[at]);
-      const seenBy = (id: string): number => has.get(id)![at]! >> 1;
+      const holders = asked.filter((id) => typeof answers.get(id)?.[at]?.seen === 'number');
+      const seenBy = (id: string): number => answers.get(id)![at]!.seen!;
       const standbys = standbysOf(active, status, state);
-      const paths = new Map(findings.map(({ id, byFlow }) => [id, byFlow[at] ?? null]));
+      const paths = new Map([...answers].map(([id, byFlow]) => [id, byFlow[at]?.findings ?? null]));
       const found = { ...factsOf(flow, active), ...judged, members: holders, standbys, paths };
       const it = survivalOf(found, health);
       const steered = this.#node.parts.firewall?.context?.steering()?.ownerOf(flow);
@@ -123,28 +124,34 @@ export class Explainer {
     return {
       matched: matches.reduce((sum, { count }) => sum + count, 0),
       flows,
-      unanswered: firewalls.map(({ id }) => id).filter((id) => !has.has(id)),
+      unanswered: firewalls.map(({ id }) => id).filter((id) => !answers.has(id)),
       ...(health.trial && { trial: true }),
     };
   }
 
-  async #match(query: FlowQuery): Promise<readonly (Matches & { readonly active: string })[]> {
+  async #match(
+    query: LimitedQuery,
+  ): Promise<(Matches & { readonly active: string; readonly index: number })[]> {
     const groups = this.#node.dependencies.state.groups();
     const actives = new Set(groups.flatMap(({ node, released }) => (released ? [] : (node ?? []))));
     if (actives.size === 0) {
       throw new RefusalError('not-active', 'no node is active, so no flow is being replicated');
     }
-    const answers = await this.#node.parts.questions.ask(
+    const answers = await this.#node.parts.calls.askAll(
       [...actives],
-      ExplainTopic.match,
-      pack(query),
+      explainMatch,
+      query,
+      answerMs,
     );
     return [...actives].map((active) => {
       const answer = answers.get(active);
       if (answer === undefined) {
-        throw new RefusalError('not-ready', `the active node ${active} did not answer in time`);
+        throw new RefusalError(
+          'not-ready',
+          `the active node ${active} did not answer in time, or runs another release`,
+        );
       }
-      return { ...(unpack(answer) as Matches), active };
+      return { ...answer, active };
     });
   }
 }

@@ -85,7 +85,7 @@ export class RevokedHandOver {
     return false;
   }
 
-  /** @returns `silent` if the active node does not answer, as a release before 0.6.0 */
+  /** @returns `silent` if the active node does not answer in time */
   async #askOnce(active: string, isOver: () => boolean): Promise<'done' | 'incomplete' | 'silent'> {
     const { questions } = this.#context;
     for await (const { index, rows } of this.#pages()) {

@@ -15,7 +15,7 @@ export function copyOfFlow(flow: FlowFields): FlowRecord {
 
 const writer = new OperationWriter();
 
-/** Whole flows as bytes, for a question or an answer; at most a thousand. */
+/** Whole flows as bytes, for a request or an answer; at most a thousand. */
 export function packFlows(flows: readonly FlowFields[]): Uint8Array {
   writer.reset();
   for (const flow of flows) writer.create(flow);

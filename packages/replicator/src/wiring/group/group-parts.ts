@@ -2,6 +2,7 @@ import type { FlowFields } from '@raftwall/flow-table';
 import type { ReplicatorOptions } from '../../base/options.ts';
 import type { Activity, KernelView } from '../../base/ports.ts';
 import type { Turns } from '../../base/tasks.ts';
+import type { PeerCalls } from '../../cluster/calls/peer-calls.ts';
 import type { Questions } from '../../cluster/calls/questions.ts';
 import type { NodeContext } from '../../cluster/log/node-context.ts';
 import type { Announcer } from '../../cluster/members/announcer.ts';
@@ -62,6 +63,7 @@ export interface FirewallContext extends NodeContext, Omit<ReplicatorDependencie
   /** Resyncs run one at a time, because they mark the same rows. */
   readonly rounds: Turns;
   readonly questions: Questions;
+  readonly calls: PeerCalls;
   readonly announcer: Announcer;
   readonly rollCall: RollCall;
   readonly hooksWatch: HooksWatch;

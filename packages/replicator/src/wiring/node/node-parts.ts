@@ -74,7 +74,7 @@ export function makeNodeParts(
     isInSync: firewall?.groups.every(({ isReady }) => isReady) ?? false,
     isRestored: firewall?.restore?.status?.outcome === 'restored',
   }));
-  const shared = { ...context, selectors, questions, rollCall, announcer };
+  const shared = { ...context, selectors, questions, calls, rollCall, announcer };
   const firewall = setup && new Firewall(setup.options, { ...setup.dependencies, ...shared });
   const groups = firewall?.groups ?? [];
   const preparation = new Preparation({ ...activity, node }, { ...context, groups });
@@ -88,7 +88,7 @@ export function makeNodeParts(
   return {
     ...{ consensus, firewall, questions, calls, rollCall, announcer, preparation },
     flows: firewall && new FirewallFlows(firewall),
-    featureAgreement: new FeatureAgreement({ node }, context),
+    featureAgreement: new FeatureAgreement(context),
     joinProgress: new JoinProgress(context),
     leadershipWatch: new LeadershipWatch({ node }, context),
     promotionTimes: new PromotionTimes(groups, context.clock),
@@ -99,11 +99,12 @@ export function makeNodeParts(
       { ...activity, node },
       { ...context, policy, groups, preparation, hurry, ...routed },
     ),
-    survey: new Survey(
-      { ...checks, node },
-      { ...context, hostFacts: () => countAndRead(groups, context) },
-    ),
-    verification: makeVerification(options, context, groups),
+    survey: new Survey(checks, {
+      ...context,
+      calls,
+      hostFacts: () => countAndRead(groups, context),
+    }),
+    verification: makeVerification(options, { ...context, calls }, groups),
     digestWatch: new DigestWatch(
       { node, intervalMs: checks.digestIntervalMs },
       { ...context, isActive: () => groups[0]?.role.name === 'active' },
@@ -124,7 +125,7 @@ async function countAndRead(
 
 function makeVerification(
   options: NodeOptions,
-  context: NodeContext,
+  context: NodeContext & { readonly calls: PeerCalls },
   groups: readonly TrafficGroup[],
 ): Verification {
   const captureOf = (flow: FlowFields): Capture | undefined =>

@@ -246,21 +246,13 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     this.parts.digestWatch.onApplied(command, index);
   }
 
-  onVerification(command: Log.VerificationCommand, index: number): void {
-    this.parts.verification.onApplied(command, index);
+  onVerify({ request }: Log.VerifyCommand, index: number): void {
+    this.parts.verification.answers.onBarrier(request, index);
   }
 
   onRollCall(command: Log.RollCallCommand, index = 0): void {
     this.parts.rollCall.onApplied(command.node, index);
     this.parts.announcer.repeat();
-  }
-
-  onSurvey(command: Log.SurveyCommand, index: number): void {
-    this.parts.survey.onSurvey(command, index);
-  }
-
-  onSurveyed(command: Log.SurveyedCommand): void {
-    this.parts.survey.onSurveyed(command);
   }
 
   onProgress(command: Log.ProgressCommand): void {
@@ -290,7 +282,6 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
 
   onFlowRemoved(flow: FlowFields, isRevoked = false): void {
     this.flowFeed.noteRemoved(flow);
-    this.parts.verification.noteRemoved(flow);
     this.parts.firewall?.groupOfFlow(flow)?.parts.changes.flowRemoved(flow, isRevoked);
   }
 
@@ -368,8 +359,6 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
     if (status.quorum) parts.announcer.check();
     parts.featureAgreement.check(status);
     parts.joinProgress.check(status);
-    parts.verification.check();
-    parts.survey.check();
     parts.questions.check();
     parts.digestWatch.check();
     parts.leaderDuties.check();
