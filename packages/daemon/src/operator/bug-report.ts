@@ -6,7 +6,7 @@ import { type Admin, formats, type PeerCalls, topic } from '@raftwall/replicator
 import type { DaemonConfig } from '../config/options.ts';
 import { withoutOwnTables } from '../config/table-names.ts';
 import { writtenConfig } from '../config/written-config.ts';
-import type { RulesetTexts } from '../rules/ruleset-digest.ts';
+import type { RulesetTexts } from '../rules/rule-lines.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { recentLog } from '../runtime/logger.ts';
 

@@ -1,5 +1,8 @@
+import type { Field } from './conditions.ts';
+import { conditionOf } from './conditions.ts';
 import type { ControlPacket, PacketField } from './control-packets.ts';
-import { bareLine, type Rule } from './rule.ts';
+import type { Rule } from './rule.ts';
+import { bodyOf, isOfIptables, splitMatches } from './rule.ts';
 
 interface Condition {
   readonly field: PacketField | 'interface';
@@ -16,22 +19,17 @@ export interface LocalRule {
   readonly target: string;
 }
 
-const keys: readonly (readonly [Condition['field'], string])[] = [
-  ['interface', '-[io]|[io]if(?:name)?'],
-  ['family', 'meta (?:nfproto|protocol)'],
-  ['protocol', '-p|meta l4proto|ip protocol|ip6 nexthdr'],
-  ['port', '--d?ports?|(?:tcp|udp|th) dport'],
-  ['type', '--icmpv6-type|icmpv6 type'],
-  ['state', '--(?:ct)?state|ct state'],
-];
-/** They do not match a named set, a mask or a concatenation. */
-const conditionPatterns = keys.map(([field, key]) => ({
-  field,
-  pattern: new RegExp(
-    String.raw`(?<! \.)( !)? (?:${key})( !=)? (\{[^{}]*\}|(?!vmap )["\w]\S*)(?!\S| [|/] )`,
-    'g',
-  ),
-}));
+/** The fields of a control packet, by the fields that a rule tests. */
+const localFields: Partial<Record<Field, Condition['field']>> = {
+  in: 'interface',
+  out: 'interface',
+  family: 'family',
+  protocol: 'protocol',
+  dport: 'port',
+  port: 'port',
+  type: 'type',
+  state: 'state',
+};
 /** nft leaves out the family and the protocol that a header implies. */
 const header =
   / (ip6?|tcp|udp|sctp|dccp|icmp|icmpv6|igmp|esp|ah) (?=[sd](?:addr|port)|protocol|nexthdr|hoplimit|ttl|flags|type|code|spi)/g;
@@ -43,20 +41,18 @@ const savedVerdicts = new Map<string, LocalRule['verdict']>([
   ['REJECT', 'drop'],
   ['RETURN', 'return'],
 ]);
-/** The names of modules. In a listing of legacy iptables without its tool, a checksum stands for unknown options. */
-const filler = / -m (?:tcp|udp|icmp6|multiport|state|conntrack)\b(?! #)/g;
 
 /** One for each verdict of the rule. A named verdict map may accept any packet. */
 export function localRulesOf({ line, targets }: Rule): LocalRule[] {
-  const body = bareLine(line).replace(/^\S+ \S+/, '');
+  const body = bodyOf(line);
   const [, key, elements] = /^(.*) vmap \{ (.*) \}$/.exec(body) ?? [];
   const texts = elements?.split(', ').map((it) => `${key} ${it.replace(' : ', ' ')}`) ?? [
     body.replace(/ vmap @\S+$/, '$& accept'),
   ];
-  return texts.flatMap((it) => parse(it, targets) ?? []);
+  return texts.flatMap((it) => parse(it, isOfIptables(line), targets) ?? []);
 }
 
-function parse(text: string, chains: readonly string[]): LocalRule | null {
+function parse(text: string, isSaved: boolean, chains: readonly string[]): LocalRule | null {
   const found = verdictPattern.exec(text);
   if (found === null) return null;
   const [, final, jump, chain, flag, name = ''] = found;
@@ -64,23 +60,22 @@ function parse(text: string, chains: readonly string[]): LocalRule | null {
   const saved = chains.includes(name) ? savedJump : savedVerdicts.get(name);
   const verdict = flag ? saved : ((final ?? jump ?? 'drop') as LocalRule['verdict']);
   if (verdict === undefined) return null;
-  return { ...conditionsOf(text.slice(0, found.index)), verdict, target: chain ?? name };
+  return { ...conditionsOf(text.slice(0, found.index), isSaved), verdict, target: chain ?? name };
 }
 
-function conditionsOf(text: string): Pick<LocalRule, 'conditions' | 'rest'> {
+function conditionsOf(text: string, isSaved: boolean): Pick<LocalRule, 'conditions' | 'rest'> {
   const conditions = Array.from(text.matchAll(header), ([, name = '']): Condition => {
     const field = name.startsWith('ip') ? 'family' : 'protocol';
     return { field, values: [name], isNegated: false };
   });
-  let rest = text.replace(filler, '');
-  for (const { field, pattern } of conditionPatterns) {
-    for (const [match, before, after, value = ''] of rest.matchAll(pattern)) {
-      const values = value.replace(/^\{ | \}$|"/g, '').split(/, ?/);
-      conditions.push({ field, values, isNegated: Boolean(before ?? after) });
-      rest = rest.replace(match, '');
-    }
+  const { matches, rest } = splitMatches(text, isSaved);
+  for (const match of matches) {
+    const condition = conditionOf(match);
+    const field = condition && localFields[condition.field];
+    if (field) conditions.push({ ...condition, field });
+    else rest.push(match.text.trim());
   }
-  return { conditions, rest: rest.trim() };
+  return { conditions, rest: rest.join(' ') };
 }
 
 /** Whether it can match the packet on some interface. */

@@ -1,4 +1,6 @@
 import { parsePrefix } from '../config/ip.ts';
+import type { Field } from './conditions.ts';
+import { conditionOf } from './conditions.ts';
 import type { Match, Rule } from './rule.ts';
 
 /** The first and the last value, written so that they compare as texts. */
@@ -16,42 +18,36 @@ const oneOf =
     names.test(value) ? [value, value] : null;
 const protocolRange = oneOf(/^(?:tcp|udp|sctp|dccp|icmp|gre|esp)$/);
 
-const fields: readonly (readonly [string, RegExp, (value: string) => Range | null])[] = [
-  ['in', /^(?:-i|iif(?:name)?)$/, interfaceRange],
-  ['out', /^(?:-o|oif(?:name)?)$/, interfaceRange],
-  ['source', /^(?:-s|ip6? saddr)$/, addressRange],
-  ['destination', /^(?:-d|ip6? daddr)$/, addressRange],
-  ['protocol', /^(?:-p|meta l4proto|ip protocol)$/, protocolRange],
-  ['sport', /[ -]sports?$/, portRange],
-  ['dport', /[ -]dports?$/, portRange],
-  [
-    'state',
-    /^(?:--(?:ct)?state|ct state)$/,
-    oneOf(/^(?:new|established|related|invalid|untracked)$/i),
-  ],
-];
-
-function valuesOf({ value }: Match): string[] {
-  return value.replace(/^\{ | \}$|"/g, '').split(/, ?/);
-}
+const rangeReaders: Partial<Record<Field, (value: string) => Range | null>> = {
+  in: interfaceRange,
+  out: interfaceRange,
+  source: addressRange,
+  destination: addressRange,
+  protocol: protocolRange,
+  sport: portRange,
+  dport: portRange,
+  state: oneOf(/^(?:new|established|related|invalid|untracked)$/i),
+};
 
 /** The interfaces for which alone a match holds. A final `+` or `*` is a wildcard. Empty if it is another kind of match. */
 export function interfacesOf(match: Match): string[] {
-  const names = /^(?:-[io]|[io]if(?:name)?)$/.test(match.key) ? valuesOf(match) : [];
+  const { field, values = [], isNegated } = conditionOf(match) ?? {};
+  const names = (field === 'in' || field === 'out') && !isNegated ? [...values] : [];
   return names.every(interfaceRange) ? names : [];
 }
 
 export function rangesOf({ matches }: Rule): PacketRanges {
   const all = new Map<string, readonly Range[]>();
-  for (const match of matches) {
+  for (const match of matches.filter(({ relation }) => relation === 'is')) {
     // nft leaves out the protocol that a field implies.
     const implied = protocolRange(match.key.split(' ')[0]!);
     if (implied !== null) all.set('protocol', [implied]);
-    const [field, , rangeOf] = fields.find(([, keys]) => keys.test(match.key)) ?? [];
-    const values = valuesOf(match);
-    if (field === undefined || values.length > valuesMax) continue;
-    const ranges = values.map(rangeOf!);
-    if (ranges.every((it) => it !== null)) all.set(field, ranges);
+    // An extension header may stand between `nexthdr` and the protocol.
+    const condition = match.key === 'ip6 nexthdr' ? null : conditionOf(match);
+    const rangeOf = condition && rangeReaders[condition.field];
+    if (!rangeOf || condition.values.length > valuesMax) continue;
+    const ranges = condition.values.map(rangeOf);
+    if (ranges.every((it) => it !== null)) all.set(condition.field, ranges);
   }
   return all;
 }

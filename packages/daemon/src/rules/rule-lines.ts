@@ -1,6 +1,13 @@
 import { isOwnTable } from '../config/table-names.ts';
 import { builtInChains, nativePart, type Objects } from './native-part.ts';
-import type { RulesetTexts } from './ruleset-digest.ts';
+
+/** What the tools of a firewall list. A text is empty if its tool is missing. */
+export interface RulesetTexts {
+  /** Of `nft --stateless list ruleset`. */
+  readonly nft: string;
+  /** Of `iptables-save` and its like, by the tool: `iptables`, `ip6tables-legacy`. */
+  readonly saved: Readonly<Record<string, string>>;
+}
 
 /** The lines of each table, by names such as `nft inet filter` and `iptables nat`. */
 export type Tables = ReadonlyMap<string, readonly string[]>;
@@ -10,10 +17,24 @@ const vipRule =
   /^-A (?:INPUT -d|OUTPUT -s) ([^\s/]+)\/(?:32|128)(?: -[io] \S+)? (?:-j DROP|-p (?:ipv6-icmp|58) .*-j ACCEPT)$/;
 
 /** Splits the listings into tables. Chains are sorted by name, and rules keep their order. It yields after each line. */
-export function* tablesOf(
+export function* tablesOf(texts: RulesetTexts, vips: readonly string[]): Generator<void, Tables> {
+  const linesOf = (objects: Objects): string[] =>
+    [...objects.keys()]
+      .sort()
+      .flatMap((name) => objects.get(name)!.filter((it) => !isBlockEnd(it)));
+  return new Map(Array.from(yield* objectsOf(texts, vips), ([name, it]) => [name, linesOf(it)]));
+}
+
+/** Whether a line of `objectsOf` ends an anonymous chain. */
+export function isBlockEnd(line: string): boolean {
+  return line.endsWith(': }');
+}
+
+/** The lines of each table by chain or other object, in the order of the listings. It yields after each line. */
+export function* objectsOf(
   { nft, saved }: RulesetTexts,
   vips: readonly string[],
-): Generator<void, Tables> {
+): Generator<void, Map<string, Objects>> {
   const tables = yield* nftTables(nft);
   for (const [tool, text] of Object.entries(saved)) {
     // `iptables` is the legacy tool itself here.
@@ -23,7 +44,7 @@ export function* tablesOf(
       const nftName = `nft ${tool.replace('tables', '')} ${name}`;
       const listed = tables.get(nftName);
       // iptables-save does not show that a table is turned off.
-      if (listed?.get('')?.some((it) => /^flags .*\bdormant\b/.test(it))) continue;
+      if (listed && isDormant(listed)) continue;
       const hasHiddenChains = text.includes(`# Table \`${name}' contains incompatible`);
       const native = listed && (yield* nativePart(listed, chains, hasHiddenChains));
       if (native?.size) tables.set(nftName, native);
@@ -33,12 +54,11 @@ export function* tablesOf(
       tables.set(`${tool} ${name}`, chains);
     }
   }
-  return new Map(
-    [...tables].map(([name, objects]) => [
-      name,
-      [...objects.keys()].sort().flatMap((it) => objects.get(it)!),
-    ]),
-  );
+  return tables;
+}
+
+export function isDormant(objects: Objects): boolean {
+  return objects.get('')?.some((it) => /^flags .*\bdormant\b/.test(it)) ?? false;
 }
 
 function* savedTables(
@@ -83,6 +103,7 @@ function* nftTables(text: string): Generator<void, Map<string, Objects>> {
       if (!isOwn) tables.set(`nft ${family} ${table}`, objects);
     } else if (/^\t\S.* \{$/.test(listed)) object = line.slice(0, -2);
     else if (listed === '\t}') object = '';
+    else if (line === '}' && object.startsWith('chain ')) add(objects, object, `${object}: }`);
     else if (!/^(?:\}|packets \d+ bytes \d+|)$/.test(line))
       add(objects, object, object ? `${object}: ${line}` : line);
     yield;

@@ -1,4 +1,4 @@
-import type { RulesetTexts } from './ruleset-digest.ts';
+import type { RulesetTexts } from './rule-lines.ts';
 
 /** It gives a packet to a local socket without NAT. */
 export const transparentProxyRule = /\btproxy\b|\bsocket transparent\b|-j TPROXY\b|-m socket\b/;

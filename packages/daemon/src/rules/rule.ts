@@ -1,8 +1,10 @@
 /** A condition that only reads the packet or its flow. */
 export interface Match {
   readonly text: string;
-  /** As the tool writes it: `-i`, `ip saddr`. Empty unless the match holds for exactly the listed `value`. */
+  /** As the tool writes it: `-i`, `ip saddr`. */
   readonly key: string;
+  /** `other`: a mask, a concatenation or an inequality. */
+  readonly relation: 'is' | 'is-not' | 'other';
   readonly value: string;
 }
 
@@ -95,14 +97,24 @@ const saved: Syntax = {
   ],
 };
 
+/** A key that follows a dot is part of a concatenation. */
+const anywhere = {
+  nft: new RegExp(raw`(?<! \.)${nft.match.source}`, 'g'),
+  saved: new RegExp(saved.match.source, 'g'),
+};
+
 const head = /^(?:-A \S+|chain \S+:|)/;
 
+export function isOfIptables(line: string): boolean {
+  return line.startsWith('-');
+}
+
 function syntaxOf(line: string): Syntax {
-  return line.startsWith('-') ? saved : nft;
+  return isOfIptables(line) ? saved : nft;
 }
 
 /** What follows the name of the chain, without comments, counters and logging. It begins with a space. */
-function bodyOf(line: string): string {
+export function bodyOf(line: string): string {
   return line.replace(head, '').replace(syntaxOf(line).remark, '$1');
 }
 
@@ -125,14 +137,38 @@ export function renamedAction(
   return action.replace(syntaxOf(line).target, (it) => names.get(it) ?? it);
 }
 
+function matchOf(found: RegExpExecArray): Match {
+  const { key = '', value = '', odd } = found.groups!;
+  const isNegated = odd === ' !' || odd === ' !=';
+  return { text: found[0], key, relation: isNegated ? 'is-not' : odd ? 'other' : 'is', value };
+}
+
+/** In a listing of legacy iptables without its tool, a checksum after a module's name stands for unknown options. */
+const plainModule = / -m (?:tcp|udp|icmp6?|multiport|state|conntrack)\b(?! #)/g;
+
+/**
+ * Finds all matches that are understood, and not only the leading ones.
+ *
+ * @param text a part of `bodyOf`, without the rule's verdict
+ * @returns those matches, and the texts between them
+ */
+export function splitMatches(text: string, isSaved: boolean): { matches: Match[]; rest: string[] } {
+  const pattern = isSaved ? anywhere.saved : anywhere.nft;
+  const plain = isSaved ? text.replace(plainModule, '') : text;
+  const rest = plain.replace(pattern, '\n').split('\n');
+  return {
+    matches: Array.from(plain.matchAll(pattern), matchOf),
+    rest: rest.map((it) => it.trim()).filter((it) => it !== ''),
+  };
+}
+
 /** @param chains iptables writes a jump as it writes any other target */
 export function ruleOf(line: string, chains: { has(name: string): boolean }): Rule {
   const [syntax, body] = [syntaxOf(line), bodyOf(line)];
   const matches: Match[] = [];
   let end = 0;
   for (let found = syntax.match.exec(body); found !== null; found = syntax.match.exec(body)) {
-    const { key = '', value = '', odd } = found.groups!;
-    matches.push({ text: found[0], key: odd ? '' : key, value });
+    matches.push(matchOf(found));
     end = syntax.match.lastIndex;
   }
   const action = body.slice(end + 1);

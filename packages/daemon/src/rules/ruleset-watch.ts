@@ -5,7 +5,7 @@ import { onBeat } from '../runtime/beat.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { coalesced, inSlices, ListingBudget, PollPace } from '../runtime/pacing.ts';
 import { type ToolOutput, toolOutput } from '../runtime/tool-output.ts';
-import type { RulesetTexts } from './ruleset-digest.ts';
+import type { RulesetTexts } from './rule-lines.ts';
 
 const pollMs = 500;
 const legacyPollMs = 1_900;
@@ -74,14 +74,6 @@ export class RulesetWatch {
       this.#pending = { firstMs: this.#pending?.firstMs ?? nowMs, lastMs: nowMs };
     if (this.#pending === null) return false;
     return nowMs < Math.min(this.#pending.lastMs + quietMs, this.#pending.firstMs + waitMsMax);
-  }
-
-  /** A current listing with the elements of all sets. It can take seconds. */
-  async withElements(): Promise<RulesetTexts> {
-    await this.refresh();
-    const { nft = '', saved = {} } = this.texts ?? {};
-    if (!/^\t(?:set|map) /m.test(nft)) return { nft, saved };
-    return { nft: (await this.#run('nft', '--stateless', 'list', 'ruleset')).text, saved };
   }
 
   stop(): void {

@@ -8,13 +8,17 @@ import {
   type SourceNat,
   type SourceNatRule,
 } from '../setup/source-nat.ts';
-import { type FinalRule, nftChains, savedChains } from './rule-syntax.ts';
-import type { RulesetTexts } from './ruleset-digest.ts';
+import type { Field } from './conditions.ts';
+import type { FinalRule } from './nat-rule.ts';
+import { finalRuleOf } from './nat-rule.ts';
+import type { Objects } from './native-part.ts';
+import type { RulesetTexts } from './rule-lines.ts';
+import { isBlockEnd, isDormant, objectsOf } from './rule-lines.ts';
 
 /** The addresses of each interface. */
 export type Interfaces = Readonly<Record<string, readonly { address: string }[] | undefined>>;
 
-/** Host facts pass through the log. */
+/** The fact is part of each member's profile. */
 const rulesMax = 512;
 const textLengthMax = 200;
 const masqueradeAddressesMax = 16;
@@ -29,49 +33,53 @@ const protocolNames: Readonly<Record<Family, Record<NatProtocol, readonly string
  *
  * @param shown Rewrites the text of a rule.
  */
-export function sourceNatFacts(
-  { nft, saved }: RulesetTexts,
+export function* sourceNatFacts(
+  texts: RulesetTexts,
   interfaces: Interfaces,
   shown: (text: string) => string = (it) => it,
-): Readonly<Record<string, string>> {
-  const ofIptables = Object.entries(saved).flatMap(([tool, text]) => {
-    const family = tool.startsWith('ip6') ? 6 : 4;
-    // ip6tables cannot limit echo identifiers.
-    const protocols = NAT_PROTOCOLS.filter((it) => family === 4 || it !== 'icmp');
-    return savedChains(text, family).map((chain) => ({ chain, protocols }));
-  });
-  // nft lists the tables of iptables-nft too, without the matches that it does not know.
-  const withoutSavedChains = (table: string): string => {
-    const family = /^table (ip6?) nat \{/.exec(table)?.[1];
-    const text = saved[`${family}tables`] ?? '';
-    const nat = /\(nf_tables\)[^\n]*\n\*nat$.*?^COMMIT$/ms.exec(text)?.[0];
-    if (nat === undefined) return table;
-    const names = new Set(nat.match(/(?<=^-A )\S+/gm));
-    return table.replace(/^\tchain (\S+) .*?^\t\}$/gms, (it, name) => (names.has(name) ? '' : it));
-  };
-  const ofNft = nft
-    .split(/^(?=table )/m)
-    .flatMap((table) => nftChains(withoutSavedChains(table)))
-    .map((chain) => ({ chain, protocols: NAT_PROTOCOLS }));
+): Generator<void, Readonly<Record<string, string>>> {
   const rules: SourceNatRule[] = [];
   let omitted = 0;
-  for (const { chain, protocols } of [...ofIptables, ...ofNft]) {
-    for (const [position, rule] of chain.entries()) {
-      if (rule.action === 'other') continue;
-      if (rules.length >= rulesMax) omitted += 1;
-      else
-        rules.push(
-          ...givenOut(
-            rule,
-            chain.slice(Math.max(0, position - rulesMax), position),
-            protocols,
-            interfaces,
-          ),
-        );
+  for (const [table, objects] of yield* objectsOf(texts, [])) {
+    // ip6tables cannot limit echo identifiers.
+    const protocols = NAT_PROTOCOLS.filter((it) => it !== 'icmp' || !table.startsWith('ip6tables'));
+    for (const chain of yield* natChains(table, objects)) {
+      for (const [position, rule] of chain.entries()) {
+        if (rule.action === 'other') continue;
+        const earlier = (): FinalRule[] => chain.slice(Math.max(0, position - rulesMax), position);
+        if (rules.length >= rulesMax) omitted += 1;
+        else rules.push(...givenOut(rule, earlier(), protocols, interfaces));
+        yield;
+      }
     }
   }
   const nat: SourceNat = { rules: rules.map((it) => ({ ...it, text: shown(it.text) })), omitted };
   return { [SOURCE_NAT_FACT]: JSON.stringify(nat) };
+}
+
+/** The final rules of each chain with source NAT. An anonymous chain counts as another chain, and so do the rules after it. */
+function* natChains(table: string, objects: Objects): Generator<void, FinalRule[][]> {
+  const families = familiesOf(table);
+  if (families.length === 0 || isDormant(objects)) return [];
+  const chains: FinalRule[][] = [];
+  for (const lines of objects.values()) {
+    if (!lines.some((it) => /snat|masquerade/i.test(it))) continue;
+    chains.push([]);
+    for (const line of lines.filter((it) => /^(?:-A|chain) /.test(it))) {
+      const rule = finalRuleOf(line, families);
+      if (line.endsWith(' {') || isBlockEnd(line)) chains.push([]);
+      else if (rule !== null) chains.at(-1)!.push(rule);
+      yield;
+    }
+  }
+  return chains;
+}
+
+/** @returns none if the table cannot have source NAT */
+function familiesOf(table: string): readonly Family[] {
+  if (table.startsWith('nft inet ')) return [4, 6];
+  if (/^(?:nft ip6 |ip6tables\S* nat$)/.test(table)) return [6];
+  return /^(?:nft ip |iptables\S* nat$)/.test(table) ? [4] : [];
 }
 
 function givenOut(
@@ -84,7 +92,8 @@ function givenOut(
   const text = rule.text.slice(0, textLengthMax).replace(/\p{Cc}/gu, ' ');
   const { address, ports } = splitTarget(rule.target);
   const isMasquerade = rule.action === 'masquerade';
-  const source = operand(rule, /^(?:-s|ip6? saddr) ([\da-f.:]+)(?:(?<=\.\d+)\/32|\/128)?$/);
+  const source =
+    /^([\da-f.:]+)(?:(?<=\.\d+)\/32|\/128)?$/.exec(onlyValue(rule, 'source'))?.[1] ?? null;
   const client = ports === null && !rule.isRandom ? source : null;
   return rule.families.flatMap((family) => {
     const protocols = compared.filter(
@@ -99,7 +108,7 @@ function givenOut(
 }
 
 function takes({ families, protocols }: FinalRule, family: Family, protocol: NatProtocol): boolean {
-  const isNamed = protocolNames[family][protocol].some((it) => protocols?.names.includes(it));
+  const isNamed = protocolNames[family][protocol].some((it) => protocols?.values.includes(it));
   return families.includes(family) && (protocols === null || isNamed !== protocols.isNegated);
 }
 
@@ -117,12 +126,16 @@ function masqueradeAddresses(rule: FinalRule, family: Family, interfaces: Interf
     list
       .map(({ address }) => address)
       .filter((it) => addressSpan(it)?.family === family && !isLoopback(it) && !isLinkLocal(it));
-  const name = operand(rule, /^(?:-o|oif|oifname) "?([^\s"]+)"?$/);
+  const name = onlyValue(rule, 'out');
   const own = usable(Object.entries(interfaces).find(([it]) => it === name)?.[1]);
   const addresses = own.length > 0 ? own : Object.values(interfaces).flatMap((it) => usable(it));
   return addresses.slice(0, masqueradeAddressesMax);
 }
 
-function operand({ matches }: FinalRule, pattern: RegExp): string | null {
-  return matches.map((it) => pattern.exec(it)?.[1]).find((it) => it !== undefined) ?? null;
+/** @returns an empty text unless the rule matches exactly one value of the field */
+function onlyValue({ conditions }: FinalRule, field: Field): string {
+  const found = conditions.find(
+    (it) => it.field === field && !it.isNegated && it.values.length === 1,
+  );
+  return found?.values[0] ?? '';
 }

@@ -1,9 +1,9 @@
 import { type Prefix, parsePrefix } from '../config/ip.ts';
 import { interfaceRange, interfacesOf, intersects } from '../rules/packet-ranges.ts';
 import { actionWords, type Match, type Rule } from '../rules/rule.ts';
+import type { RulesetTexts } from '../rules/rule-lines.ts';
 import { tablesOf } from '../rules/rule-lines.ts';
 import { type RuleTable, ruleTableOf } from '../rules/rule-table.ts';
-import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 
 /** A DNAT rule that packets from inside can reach. */
 export interface InsideDnat {

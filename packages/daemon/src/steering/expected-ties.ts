@@ -1,6 +1,6 @@
 import { allBuckets, bucketOf } from '@raftwall/replicator';
 import { networkBytes, type Prefix } from '../config/ip.ts';
-import type { RulesetTexts } from '../rules/ruleset-digest.ts';
+import type { RulesetTexts } from '../rules/rule-lines.ts';
 import { inSlices } from '../runtime/pacing.ts';
 import { type InsideDnat, insideDnats } from './dnat-hosts.ts';
 

@@ -1,5 +1,5 @@
+import type { RulesetTexts } from '../rules/rule-lines.ts';
 import { tablesOf } from '../rules/rule-lines.ts';
-import type { RulesetTexts } from '../rules/ruleset-digest.ts';
 import type { RulesetWatch } from '../rules/ruleset-watch.ts';
 import { coalesced, inSlices } from '../runtime/pacing.ts';
 import type { EventStore } from './event-store.ts';

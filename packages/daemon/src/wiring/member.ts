@@ -88,8 +88,8 @@ export function makeReplicator(
     errnoName,
     programOf,
     hostFacts: async () => {
-      const facts = readFirewallFacts(wiring.config(), replicator.fixedAddresses, host);
-      return (await Promise.all([facts, later.comparison()?.refresh()]))[0];
+      const profile = (await later.comparison()?.refresh()) ?? null;
+      return await readFirewallFacts(wiring.config(), profile, host);
     },
     state: storage.state,
     table: storage.table,

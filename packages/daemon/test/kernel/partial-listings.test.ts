@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { sourceNatFacts } from '../../src/rules/source-nat-facts.ts';
 import { ADVICE, ERROR, firewallAfter, worst } from '../support/compared-firewalls.ts';
 import { profileAfter } from '../support/listed-profile.ts';
+import { sourceNatFacts } from '../support/nat-facts.ts';
 
 const native = (chain: string, rules: string, more = '', priority = 0): string =>
   `nft 'table ip filter { ${more} chain ${chain} { type filter hook ${chain.toLowerCase()} priority ${priority}; ${rules}; }; }'`;

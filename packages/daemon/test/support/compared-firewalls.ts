@@ -9,8 +9,8 @@ import { wildcardsOf } from '../../src/health/compare/naming-watch.ts';
 import { Normalizer } from '../../src/health/compare/normalizer.ts';
 import { decodeProfile, emptyProfile, type Links } from '../../src/health/compare/profile.ts';
 import { usedSets } from '../../src/health/compare/set-lines.ts';
+import type { RulesetTexts } from '../../src/rules/rule-lines.ts';
 import { tablesOf } from '../../src/rules/rule-lines.ts';
-import type { RulesetTexts } from '../../src/rules/ruleset-digest.ts';
 import { inSlices } from '../../src/runtime/pacing.ts';
 
 export const [ADVICE, ERROR] = ['local-difference', 'rules-differ'];

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { natPortProblems } from '../../src/health/compare/nat-ports.ts';
-import { sourceNatFacts } from '../../src/rules/source-nat-facts.ts';
+import { sourceNatFacts } from '../support/nat-facts.ts';
 
 const gateways = [1, 2].map((n) => ({
   master: `fw${n}`,

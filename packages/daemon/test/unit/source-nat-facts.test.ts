@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { RulesetTexts } from '../../src/rules/ruleset-digest.ts';
-import { sourceNatFacts } from '../../src/rules/source-nat-facts.ts';
+import type { RulesetTexts } from '../../src/rules/rule-lines.ts';
 import { sourceNatOf } from '../../src/setup/source-nat.ts';
+import { sourceNatFacts } from '../support/nat-facts.ts';
 
 const interfaces = {
   lo: [{ address: '127.0.0.1' }, { address: '203.0.113.7' }],
@@ -115,7 +115,8 @@ describe('the source NAT of a firewall', () => {
     const nft = nftText(['snat to 192.0.2.1'], 'ip nat').replace('chain out', 'chain POSTROUTING');
     const rules = ['-j SNAT --to-source 192.0.2.1'];
     expect(read({ nft, saved: { iptables: savedText(rules) } })).toHaveLength(1);
-    expect(read({ nft, saved: { iptables: savedText(rules, '') } })).toHaveLength(2);
+    const legacy = savedText(rules, '');
+    expect(read({ nft, saved: { iptables: legacy, 'iptables-legacy': legacy } })).toHaveLength(2);
   });
 
   it('counts the rules beyond its limit', () => {

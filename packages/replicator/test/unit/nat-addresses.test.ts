@@ -68,7 +68,7 @@ describe('K1 NAT addresses', () => {
     fw2.kernel.born(snat(3));
     await cluster.clock.advance(60_000);
     expect(counts(cluster)).toEqual([3, 3, 3]);
-    expect(fw2.replicator.fixedAddresses).not.toContain(NAT);
+    expect(fw2.replicator.parts.firewall.ownAddresses.current.floating).toContain(NAT);
   });
 
   it('K1: so is one that it gained while its daemon was down', async () => {

@@ -272,7 +272,9 @@ export class FirewallProfile {
     sets.sort((a, b) => Number(needed.has(b.name)) - Number(needed.has(a.name)));
     this.#sets.watch(sets, normalizer);
     this.#tables = listings;
-    this.#nat = sourceNatFacts(texts, networkInterfaces(), (it) => interfaces.line(it));
+    this.#nat = await inSlices(
+      sourceNatFacts(texts, networkInterfaces(), (it) => interfaces.line(it)),
+    );
     await inSlices(this.#multipath.onRules(tables, this.#nat));
   }
 }

@@ -20,7 +20,7 @@ import { natPortProblems } from './nat-ports.ts';
 import type { Intended } from './normalizer.ts';
 import { OwnProfile } from './own-profile.ts';
 import { PeerProfiles } from './peer-profiles.ts';
-import type { Profiles } from './profile.ts';
+import type { Profile, Profiles } from './profile.ts';
 import { listingDocument, memberProfile } from './topics.ts';
 import {
   clockProblems,
@@ -124,9 +124,10 @@ export class MemberComparison implements Comparison {
   }
 
   /** Reads this machine again, whatever that costs. */
-  refresh(): Promise<void> {
+  async refresh(): Promise<Profile> {
     this.#urgent.own = true;
-    return this.#run();
+    await this.#run();
+    return this.#own.profile;
   }
 
   compareNow(): Promise<void> {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { VirtualAddress } from '@raftwall/keepalived/conf';
 import { listLinks } from '@raftwall/netlink/internal';
 import { canonicalPrefix, isLinkLocal } from '../../config/ip.ts';
-import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
+import type { RulesetTexts } from '../../rules/rule-lines.ts';
 import { containerBridgesOf } from './container-bridges.ts';
 import { type NamedFirewall, namingOf } from './interface-matching.ts';
 import { InterfaceNames } from './interface-names.ts';

@@ -1,8 +1,11 @@
 import { canonicalElements, canonicalTables } from '../../rules/canonical-form.ts';
 import type { Tables } from '../../rules/rule-lines.ts';
-import { sourceNatPorts } from '../../rules/ruleset-digest.ts';
 import { InterfaceNames } from './interface-names.ts';
 import { Method } from './method.ts';
+
+/** Each firewall has its own port range for source NAT. */
+const sourceNatPorts =
+  /(-j SNAT --to-source \S*?|-j MASQUERADE --to-ports|\b(?:snat|masquerade) (?:ip6? )?to .*?)(?::|(?<=--to-ports) )\d+-\d+(?!\S)/g;
 
 /** The intended differences. All members derive the same ones. */
 export interface Intended {

@@ -4,7 +4,7 @@ import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import type { NodeStatus } from '@raftwall/replicator';
 import { offLoop } from '../../config/config-thread.ts';
 import type { DaemonConfig, VrrpOptions } from '../../config/options.ts';
-import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
+import type { RulesetTexts } from '../../rules/rule-lines.ts';
 import { withOneIpvsFinding } from '../kernel/ipvs-checks.ts';
 import { hostChecksFor } from './check-list.ts';
 import type { Finding } from './finding.ts';

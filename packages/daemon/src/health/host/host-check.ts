@@ -1,7 +1,7 @@
 import type { KeepalivedConf } from '@raftwall/keepalived/conf';
 import type { DaemonConfig, VrrpOptions } from '../../config/options.ts';
 import type { ConfigWarning } from '../../config/warning-text.ts';
-import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
+import type { RulesetTexts } from '../../rules/rule-lines.ts';
 import type { Finding } from './finding.ts';
 import type { Host } from './host.ts';
 import type { Site } from './site.ts';

@@ -2,41 +2,42 @@ import { networkInterfaces } from 'node:os';
 import type { HostFacts } from '@raftwall/replicator';
 import type { DaemonConfig } from '../../config/options.ts';
 import { replicationOptions } from '../../part-options.ts';
-import { rulesetDigests } from '../../rules/ruleset-digest.ts';
 import type { RulesetWatch } from '../../rules/ruleset-watch.ts';
 import { sourceNatFacts } from '../../rules/source-nat-facts.ts';
+import { inSlices } from '../../runtime/pacing.ts';
 import { loadedHelpers } from '../compare/helper-modules.ts';
+import type { Profile } from '../compare/profile.ts';
 import { SysctlReader } from '../compare/sysctl-reader.ts';
 
 type Facts = Readonly<Record<string, string>>;
 
 interface FactSources {
   readonly thread: { readonly eventBufferBytes: number };
-  readonly ruleset: Pick<RulesetWatch, 'withElements'>;
+  readonly ruleset: Pick<RulesetWatch, 'refresh' | 'texts'>;
 }
 
 /**
  * How this firewall is set up, as far as all members should be alike (rule K15). It needs no more than CAP_NET_ADMIN; what cannot be
  * read is left out, and the others have it.
  *
- * @param addresses This node's fixed addresses. Rules that name one of them count as equal to rules that name another member's.
+ * @param profile this firewall's, as the members compare it; null while raftwalld starts
  */
 export async function readFirewallFacts(
   config: DaemonConfig,
-  addresses: readonly string[],
+  profile: Profile | null,
   { thread, ruleset }: FactSources,
 ): Promise<HostFacts> {
-  const virtual = new Set(config.cluster.virtualAddresses);
-  const own = addresses.filter((address) => !virtual.has(address));
-  const texts = await ruleset.withElements();
+  await ruleset.refresh();
+  const texts = ruleset.texts ?? { nft: '', saved: {} };
+  const digests = Object.entries({ ...profile?.tables, ...profile?.sets });
   return {
     wallClockMs: Date.now(),
     facts: {
       ...configFacts(config),
       ...readSysctls(),
       helpers: loadedHelpers(),
-      ...rulesetDigests(texts, own),
-      ...sourceNatFacts(texts, networkInterfaces()),
+      ...Object.fromEntries(digests.map(([name, digest]) => [`ruleset ${name}`, digest])),
+      ...(await inSlices(sourceNatFacts(texts, networkInterfaces()))),
       'eventBuffer configuredBytes': String(config.kernel.eventBufferBytes),
       'eventBuffer grantedBytes': String(thread.eventBufferBytes),
     },

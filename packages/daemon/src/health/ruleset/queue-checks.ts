@@ -1,7 +1,7 @@
 import { actionWords } from '../../rules/rule.ts';
+import type { RulesetTexts } from '../../rules/rule-lines.ts';
 import { tablesOf } from '../../rules/rule-lines.ts';
 import { ruleTableOf } from '../../rules/rule-table.ts';
-import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
 import { inSlices } from '../../runtime/pacing.ts';
 import { Normalizer } from '../compare/normalizer.ts';
 import { type Finding, failed, ok, skipped } from '../host/finding.ts';

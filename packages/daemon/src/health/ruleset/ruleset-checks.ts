@@ -1,7 +1,7 @@
 import type { HealthCode } from '@raftwall/replicator';
 import { withoutOwnTables } from '../../config/table-names.ts';
+import type { RulesetTexts } from '../../rules/rule-lines.ts';
 import { timeoutPolicyRule } from '../../rules/rule-search.ts';
-import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
 import { type Finding, failed, ok, orOk } from '../host/finding.ts';
 import type { Host } from '../host/host.ts';
 import { type NatContext, natChecks } from './nat-checks.ts';

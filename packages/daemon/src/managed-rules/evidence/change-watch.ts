@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RulesWatch, TrafficJudge } from '@raftwall/replicator';
 import type { ControlProtocol } from '../../rules/control-packets.ts';
-import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
+import type { RulesetTexts } from '../../rules/rule-lines.ts';
 import type { RulesetWatch } from '../../rules/ruleset-watch.ts';
 import { messageOf } from '../../runtime/failure-text.ts';
 import type { WatchRequest } from '../rules-topics.ts';

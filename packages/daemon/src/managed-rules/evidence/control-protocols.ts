@@ -8,9 +8,9 @@ import {
   localHooks,
 } from '../../rules/control-access.ts';
 import { type ControlProtocol, controlPackets } from '../../rules/control-packets.ts';
+import type { RulesetTexts } from '../../rules/rule-lines.ts';
 import { tablesOf } from '../../rules/rule-lines.ts';
 import { type RuleTable, ruleTableOf } from '../../rules/rule-table.ts';
-import type { RulesetTexts } from '../../rules/ruleset-digest.ts';
 import { inSlices } from '../../runtime/pacing.ts';
 import type { Remarks } from './findings.ts';
 

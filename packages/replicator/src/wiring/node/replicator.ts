@@ -49,12 +49,6 @@ export class Replicator extends ClusterNode<ReplicatorOptions, ReplicatorDepende
     );
     for (const { parts } of this.groups) parts.schedule.request('internal error');
   }
-
-  /** This firewall's addresses that are neither virtual IPs nor presumed to be. */
-  get fixedAddresses(): readonly string[] {
-    const { addresses, floating } = this.parts.firewall!.ownAddresses.current;
-    return addresses.filter((address) => !floating.includes(address));
-  }
 }
 
 export type WitnessOptions = NodeOptions;
