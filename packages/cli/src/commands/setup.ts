@@ -23,8 +23,10 @@ import { conntrackdPorts, conntrackdSections } from '../setup/conntrackd.ts';
 import { Issuer } from '../setup/issuer.ts';
 import { asMember, inspectMachine, type Machine, requireRoot } from '../setup/machine.ts';
 import { readConfig } from '../setup/member-config.ts';
+import { writeNewNode } from '../setup/new-node.ts';
 import { FAST_BAND, USUAL_BAND } from '../setup/placement.ts';
 import { explained, planFirewall, planNode, readKeepalived } from '../setup/plan.ts';
+import type { Execute } from '../setup/procedure.ts';
 import { type CommonOptions, carryOut, type Setup } from '../setup/procedure.ts';
 import { placeAgain } from '../setup/realignment.ts';
 import { Services } from '../setup/services.ts';
@@ -34,6 +36,7 @@ import { askForToken } from '../setup/token-input.ts';
 import { planUpdate } from '../setup/update-plan.ts';
 import { type VrrpSettings, vipsOf, vrrpSettings } from '../setup/vrrp-settings.ts';
 import type { Terminal } from '../terminal.ts';
+import { applyServices, writeKeepalived } from '../up/firewall.ts';
 import { conversionOf } from './import.ts';
 
 export interface NodeOptions extends CommonOptions {
@@ -109,7 +112,7 @@ export function init(options: InitOptions): Run {
       ...spareLinkNotes(plan.config),
     ];
     const next = [addOthers, ...(options.trial ? [readReport] : isImported ? [retireOthers] : [])];
-    return { plan: { ...plan, notes }, machine, newNode: { settings, issuer: null }, next };
+    return { plan: { ...plan, notes }, machine, next, ...asNewNode(settings, null) };
   });
 }
 
@@ -147,7 +150,7 @@ export function joinCluster(given: string | undefined, options: NodeOptions): Ru
         : []),
       ...(plan.config.kernel.apply ? [] : [readReport]),
     ];
-    return { plan: { ...plan, notes }, machine, newNode: { settings, issuer }, next };
+    return { plan: { ...plan, notes }, machine, next, ...asNewNode(settings, issuer) };
   });
 }
 
@@ -166,7 +169,6 @@ export function retireConntrackd(options: CommonOptions): Run {
     return {
       plan: await planFirewall(config, null, machine, true),
       machine,
-      newNode: null,
       next: [],
     };
   });
@@ -182,20 +184,40 @@ export function updateKeepalived(options: CommonOptions): Run {
     const { config } = await readConfig(inspected);
     const machine = await asMember(inspected, config);
     const reloads = options.start && (await Services.find(machine.root)) !== null;
-    return { ...(await planUpdate(config, machine, reloads)), machine, newNode: null };
+    return { ...(await planUpdate(config, machine, reloads)), machine };
   });
 }
 
 function run(
   options: CommonOptions,
-  prepare: (machine: Machine, terminal: Terminal) => Promise<Setup>,
+  prepare: (
+    machine: Machine,
+    terminal: Terminal,
+  ) => Promise<Setup & { readonly execute?: Execute }>,
 ): Run {
   return async (context) => {
     requireRoot(options);
     const setup = await prepare(await inspectMachine(options), context.terminal);
-    await carryOut(setup, options, context);
+    await carryOut({ execute: updateMember, ...setup }, options, context);
     return EXIT.done;
   };
+}
+
+const updateMember: Execute = async (services, execution) => {
+  await writeKeepalived(execution);
+  return await applyServices(services, execution);
+};
+
+function asNewNode(
+  settings: ClusterSettings,
+  issuer: Issuer | null,
+): { isNewNode: true; execute: Execute } {
+  const execute: Execute = async (services, execution) => {
+    await writeNewNode(settings, issuer, execution);
+    // Once this node is a voter, the cluster may need it for the quorum that removes it. So the undo withdraws it before the daemon stops.
+    return await applyServices(services, execution, () => issuer?.withdrawOn(execution.undo));
+  };
+  return { isNewNode: true, execute };
 }
 
 function vrrpOf(
@@ -359,7 +381,7 @@ async function repeated(
     ...(config.kernel.apply ? [] : [inTrial]),
     ...plan.notes,
   ];
-  return { plan: { ...plan, notes }, machine, newNode: null, next: [] };
+  return { plan: { ...plan, notes }, machine, next: [] };
 }
 
 function otherNode({ node, cluster }: DaemonConfig, machine: Machine): CommandError {

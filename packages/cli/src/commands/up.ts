@@ -1,5 +1,5 @@
 import { hasRaftLog } from '@raftwall/daemon/config';
-import { type Course, listedAddress } from '@raftwall/daemon/setup';
+import { type FormationStep, listedAddress } from '@raftwall/daemon/setup';
 import type { CommandContext, Run } from '../context.ts';
 import { CommandError } from '../errors.ts';
 import { EXIT } from '../exit-codes.ts';
@@ -7,7 +7,7 @@ import { requireRoot } from '../setup/machine.ts';
 import type { Plan } from '../setup/plan.ts';
 import { conclude, propose, type Setup } from '../setup/procedure.ts';
 import { editsKeepalived } from '../setup/startup.ts';
-import { type BlankPlan, checkedCourse, planBlank, prepareBlank } from '../up/blank.ts';
+import { type BlankPlan, checkedFormation, planBlank, prepareBlank } from '../up/blank.ts';
 import { bootRulesActions } from '../up/boot-rules.ts';
 import { movingMembers } from '../up/daemon-control.ts';
 import { daemonState } from '../up/daemon-state.ts';
@@ -57,7 +57,7 @@ async function setUp(run: Up): Promise<void> {
 }
 
 async function setUpBlank(blank: BlankPlan, run: Up): Promise<void> {
-  const { site, plan, course } = blank;
+  const { site, plan, formation } = blank;
   const { options, context, report } = run;
   const untilJoin = setupOf(site, { ...plan, keepalivedChanges: [] }, blank.actions);
   // An earlier run has shown the rest, and the run in the background will carry it out.
@@ -69,14 +69,14 @@ async function setUpBlank(blank: BlankPlan, run: Up): Promise<void> {
   if (!options.dryRun) await prepareBlank(blank, report);
   if (options.dryRun || site.services === null) {
     const next = site.services === null ? await stepsWithoutServices(blank) : [];
-    return await concludeWaiting(shown, course, next, run);
+    return await concludeWaiting(shown, formation, next, run);
   }
   const hasJoined = await awaitCluster(
     site.config,
-    course.kind === 'join' ? joinMs : meetMs,
+    formation.kind === 'join' ? joinMs : meetMs,
     report,
   );
-  const last = hasJoined ? null : await unlessJoined(site.config, checkedCourse(site));
+  const last = hasJoined ? null : await unlessJoined(site.config, checkedFormation(site));
   if (last === null) return await finishJoin(blank.actions, run);
   const state = await daemonState(site.config);
   if (state.kind === 'stopped' && !(await site.services.isActive('raftwalld')))
@@ -91,20 +91,20 @@ async function setUpBlank(blank: BlankPlan, run: Up): Promise<void> {
 
 function concludeWaiting(
   setup: Setup,
-  course: Course,
+  formation: FormationStep,
   next: readonly string[],
   { options, context }: Up,
 ): Promise<void> {
-  const waitingFor = 'waitingFor' in course ? course.waitingFor : [];
+  const waitingFor = 'waitingFor' in formation ? formation.waitingFor : [];
   const fields = { state: 'waiting', waitingFor, actions: setup.actions };
   return conclude(setup, { isRunning: false, failure: null, next, fields }, options, context);
 }
 
-async function stepsWithoutServices({ site, course }: BlankPlan): Promise<readonly string[]> {
+async function stepsWithoutServices({ site, formation }: BlankPlan): Promise<readonly string[]> {
   const { config, machine } = site;
   const state = await daemonState(config);
   // Only raftwalld learns why a member does not admit it.
-  const { reason } = state.kind === 'waiting' ? state : { reason: undefined, ...course };
+  const { reason } = state.kind === 'waiting' ? state : { reason: undefined, ...formation };
   return [
     ...(reason === undefined ? [] : [reason]),
     `Start the daemon on every member: raftwalld --config ${machine.configFile}`,
@@ -187,5 +187,5 @@ async function stepsElsewhere({ config }: Site): Promise<readonly string[]> {
 }
 
 function setupOf({ machine }: Site, plan: Plan, actions: readonly string[]): Setup {
-  return { plan, machine, newNode: null, next: [], actions };
+  return { plan, machine, next: [], actions };
 }

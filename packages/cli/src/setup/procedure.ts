@@ -1,42 +1,36 @@
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { thisHost } from '@raftwall/daemon/host-checks';
-import { type ClusterSettings, JOIN_CHECK_FAILED, stateNames } from '@raftwall/daemon/setup';
+import { JOIN_CHECK_FAILED } from '@raftwall/daemon/setup';
 import type { CommandContext } from '../context.ts';
 import { diagnose } from '../doctor/diagnosis.ts';
 import { findingsText } from '../doctor/findings-text.ts';
 import { CommandError } from '../errors.ts';
 import { jsonText } from '../output/table.ts';
 import { confirm } from '../questions.ts';
-import { stopConntrackd } from './conntrackd-service.ts';
-import { storeBands, writeDataDirectory } from './data-directory.ts';
 import {
   changeText,
   type DiffScope,
   diffOf,
   diffScopeOf,
   type FileChange,
-  FileWriter,
+  type FileWriter,
 } from './file-changes.ts';
-import type { Issuer } from './issuer.ts';
 import type { Machine, MachineOptions } from './machine.ts';
 import type { Plan } from './plan.ts';
-import { applyGrant, grantText } from './read-access.ts';
+import { grantText } from './read-access.ts';
 import { recordCalls } from './scripts/call-record.ts';
 import { conflictError } from './scripts/review.ts';
 import { Services } from './services.ts';
 import {
-  activateKeepalived,
   clientOf,
   type Execution,
   editsKeepalived,
   keepalivedErrors,
   manualSteps,
   settle,
-  waitUntilReady,
 } from './startup.ts';
-import { allOrNothing, type Undo } from './undo.ts';
+import { allOrNothing } from './undo.ts';
 
 /** The options of the setup commands that decide how much is done. */
 export interface ProcedureOptions {
@@ -52,16 +46,10 @@ export type CommonOptions = MachineOptions & ProcedureOptions;
 export interface Setup {
   readonly plan: Plan;
   readonly machine: Machine;
-  /** Null if this node has its data directory already. */
-  readonly newNode: {
-    readonly settings: ClusterSettings;
-    /** Null on the first node. */
-    readonly issuer: Issuer | null;
-  } | null;
+  /** It gets its keys and its data directory now. */
+  readonly isNewNode?: boolean;
   /** For the operator, after everything else. */
   readonly next: readonly string[];
-  /** In place of the steps of `init` and `join`. */
-  readonly execute?: (services: Services | null, execution: Execution) => Promise<null>;
   /** The steps of `up`, which knows the state of each service. */
   readonly actions?: readonly string[];
   /** Another firewall has yet to take the same step. Until then `doctor` would only report that. */
@@ -81,9 +69,12 @@ export interface Outcome {
   readonly fields?: object;
 }
 
+/** @returns the failed check of a joining firewall */
+export type Execute = (services: Services | null, execution: Execution) => Promise<string | null>;
+
 /** Shows the plan, asks, carries it out completely or not at all, and runs `doctor`. */
 export async function carryOut(
-  setup: Setup,
+  setup: Setup & { readonly execute: Execute },
   options: ProcedureOptions,
   context: CommandContext,
 ): Promise<void> {
@@ -94,7 +85,7 @@ export async function carryOut(
   const failure = options.dryRun
     ? null
     : await allOrNothing((undo, signal) =>
-        (setup.execute ?? execute.bind(null, setup))(services, { ...setup, undo, signal, report }),
+        setup.execute(services, { ...setup, undo, signal, report }),
       );
   const next = [...(services === null ? manualSteps(plan, machine) : []), ...setup.next];
   const isRunning = services !== null && !setup.isPartial;
@@ -183,7 +174,7 @@ function planText(
   services: Services | null,
   scope: DiffScope,
 ): string {
-  const { plan, machine, newNode } = setup;
+  const { plan, machine, isNewNode } = setup;
   const actions = [
     ...(plan.stopsConntrackd ? ['stop conntrackd'] : []),
     plan.configChange?.before ? 'restart raftwalld' : 'start raftwalld',
@@ -196,52 +187,13 @@ function planText(
     ...plan.grants.map((it) => grantText(it, machine)),
     ...(changesNoFile ? ['The files need no change.'] : []),
     ...changes.flatMap(({ backup }) => (backup === null ? [] : `Backup: ${backup}`)),
-    ...(newNode === null ? [] : [`Keys and certificates: ${dirname(machine.pki.ca)}`]),
+    ...(isNewNode ? [`Keys and certificates: ${dirname(machine.pki.ca)}`] : []),
     ...(setup.actions?.map((it) => `Step: ${it}`) ?? [
       `Services: ${services === null ? 'left alone' : actions.join(', ')}`,
     ]),
     ...plan.notes.map((note) => `Note: ${note}`),
   ];
   return `${lines.join('\n')}\n\n`;
-}
-
-/** raftwall.yaml is written last: if it exists, so do all other files. @returns the failed check of a joining firewall */
-async function execute(
-  setup: Setup,
-  services: Services | null,
-  execution: Execution,
-): Promise<string | null> {
-  const { plan, machine, newNode } = setup;
-  const { undo, signal, report } = execution;
-  const writer = new FileWriter(undo);
-  if (newNode !== null) {
-    // Before the request, because its answer may get lost.
-    newNode.issuer?.withdrawOn(undo);
-    const secrets = (await newNode.issuer?.enroll()) ?? null;
-    const settings = { ...newNode.settings, bands: plan.bands };
-    await writeDataDirectory(writer, machine, { config: plan.config, settings }, secrets);
-    removeStateOn(undo, setup);
-  } else await storeBands(writer, plan);
-  await editKeepalived(writer, setup);
-  for (const grant of plan.grants) await applyGrant(grant, undo);
-  if (plan.configChange !== null) {
-    const rights = { ...plan.configChange.rights, mode: 0o750 };
-    await writer.makeDirectory(dirname(machine.configFile), rights);
-    await writer.apply(plan.configChange);
-  }
-  signal.throwIfAborted();
-  if (services === null) return null;
-  if (plan.stopsConntrackd) await stopConntrackd(services, execution);
-  await services.setEnabled('raftwalld', true, undo);
-  if (!(await services.isActive('raftwalld'))) report('Starting raftwalld');
-  await services.setActive('raftwalld', true, undo);
-  // Once this node is a voter, the cluster may need it for the quorum that removes it.
-  newNode?.issuer?.withdrawOn(undo);
-  const failure = await waitUntilReady(execution);
-  // A keepalived that runs must learn that this firewall is not ready. Otherwise it stays stopped.
-  const isDue = failure === null || machine.isKeepalivedRunning;
-  if (editsKeepalived(plan.config) && isDue) await activateKeepalived(services, execution);
-  return failure;
 }
 
 /** @throws {CommandError} If keepalived's own test has a complaint that it did not have before. */
@@ -263,16 +215,6 @@ export async function editKeepalived(
     `keepalived rejects the edited file: ${errors.join('\n')}`,
     'Edit it by hand.',
   );
-}
-
-/** A track file from before a reset stays: keepalived reads it, and a MASTER would lose the VIPs without it. */
-function removeStateOn(undo: Undo, { machine, plan }: Setup): void {
-  const trackFiles = plan.config.vrrp?.groups.map(({ trackFile }) => trackFile) ?? [];
-  const paths = [...stateNames.map((name) => join(machine.dataDir, name)), ...trackFiles];
-  const created = paths.filter((path) => !existsSync(path));
-  undo.add(`remove the data in ${machine.dataDir}`, async () => {
-    for (const path of created) await rm(path, { recursive: true, force: true });
-  });
 }
 
 async function examine({ plan, machine }: Setup): ReturnType<typeof diagnose> {

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { toolEnvironment } from '@raftwall/daemon/setup';
 import { CommandError } from '../errors.ts';
 import type { Undo } from './undo.ts';
 
@@ -8,8 +9,7 @@ const errorBytesMax = 1 << 20;
 
 /** Runs a program in its own session, so that Ctrl-C does not end it halfway. @returns its errors, or null if it succeeds */
 export function failureOf(program: string, args: readonly string[]): Promise<string | null> {
-  const env = { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin` };
-  const options = { env, detached: true, timeout: programTimeoutMs };
+  const options = { env: toolEnvironment(), detached: true, timeout: programTimeoutMs };
   const child = spawn(program, args, { ...options, stdio: ['ignore', 'ignore', 'pipe'] });
   let errors = '';
   child.stderr.on('data', (chunk) => {

@@ -74,7 +74,7 @@ export function accept(options: CommonOptions): Run {
       goLive(status.trial === true, services, execution);
     const plan = { ...live, configChange, notes };
     await carryOut(
-      { plan, machine, newNode: null, next, execute, isPartial: waiting.length > 0 },
+      { plan, machine, next, execute, isPartial: waiting.length > 0 },
       options,
       context,
     );

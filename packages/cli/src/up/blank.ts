@@ -1,4 +1,5 @@
 // `up` on a machine without data. It prepares raftwalld, which then joins or forms the cluster by itself.
+
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type DaemonConfig, writtenValue } from '@raftwall/daemon/config';
@@ -6,8 +7,8 @@ import {
   askListedNodes,
   blankNodeOf,
   type ClusterSettings,
-  type Course,
-  courseOf,
+  type FormationStep,
+  formationStepOf,
   localKeysFile,
   localKeysText,
   memberStateNames,
@@ -23,7 +24,7 @@ import { editKeepalived } from '../setup/procedure.ts';
 import { applyGrant } from '../setup/read-access.ts';
 import { editsKeepalived, usesKeepalived } from '../setup/startup.ts';
 import { allOrNothing } from '../setup/undo.ts';
-import { newcomerTuning, planBeside } from './firewall.ts';
+import { newcomerTuning, planBeside, startRaftwalld } from './firewall.ts';
 import { requireVrrpSection } from './missing-vrrp.ts';
 import { checkOwnAddress, type Site, storeKey, type UpOptions } from './site.ts';
 
@@ -31,7 +32,7 @@ import { checkOwnAddress, type Site, storeKey, type UpOptions } from './site.ts'
 export interface BlankPlan {
   readonly site: Site;
   readonly plan: Plan;
-  readonly course: Course;
+  readonly formation: FormationStep;
   readonly settings: ClusterSettings;
   /** An earlier run has written the same files. */
   readonly isPrepared: boolean;
@@ -45,8 +46,8 @@ export async function planBlank(found: Site, options: UpOptions): Promise<BlankP
   requireVrrpSection(found);
   const notes = checkOwnAddress(found);
   const asked = withTrial(found, options.trial === true);
-  const course = await checkedCourse(asked);
-  const cluster = course.kind === 'join' ? course.member.settings : null;
+  const formation = await checkedFormation(asked);
+  const cluster = formation.kind === 'join' ? formation.member.settings : null;
   const site =
     cluster === null ? asked : withTrial(found, cluster.sections.kernel?.['apply'] === false);
   const { config, machine, services } = site;
@@ -61,11 +62,11 @@ export async function planBlank(found: Site, options: UpOptions): Promise<BlankP
   const actions = [
     ...(isPrepared ? [] : [`Create the keys in ${dirname(machine.pki.ca)}`]),
     ...(isStarted ? [] : ['Start raftwalld']),
-    ...(isPrepared && isStarted ? [] : [courseText(course, config)]),
+    ...(isPrepared && isStarted ? [] : [formationText(formation, config)]),
   ];
   return {
     site,
-    course,
+    formation,
     settings,
     isPrepared,
     actions,
@@ -74,13 +75,13 @@ export async function planBlank(found: Site, options: UpOptions): Promise<BlankP
 }
 
 /** @throws {CommandError} If waiting would not help. */
-export async function checkedCourse({ config, key }: Site): Promise<Course> {
-  const course = courseOf(blankNodeOf(config, ''), await askListedNodes(config, key));
-  if (course.kind === 'conflict')
-    throw new CommandError(`${config.node.id} cannot join the cluster`, course.reason);
-  if (course.kind !== 'wrong-secret') return course;
+export async function checkedFormation({ config, key }: Site): Promise<FormationStep> {
+  const formation = formationStepOf(blankNodeOf(config, ''), await askListedNodes(config, key));
+  if (formation.kind === 'conflict')
+    throw new CommandError(`${config.node.id} cannot join the cluster`, formation.reason);
+  if (formation.kind !== 'wrong-secret') return formation;
   throw new CommandError(
-    `the secret was refused. ${course.reason}`,
+    `the secret was refused. ${formation.reason}`,
     'Give every member the same secret and cluster.name, and run raftwall up there.',
   );
 }
@@ -100,9 +101,7 @@ export function prepareBlank(blank: BlankPlan, report: (line: string) => void): 
     // Debian enables keepalived at its installation. After a reboot it could take the VIPs from a cluster that this node waits for.
     if (editsKeepalived(plan.config) && !machine.isKeepalivedRunning && blank.actions.length > 0)
       await services.setEnabled('keepalived', false, undo);
-    await services.setEnabled('raftwalld', true, undo);
-    if (!(await services.isActive('raftwalld'))) report('Starting raftwalld');
-    await services.setActive('raftwalld', true, undo);
+    await startRaftwalld(services, { undo, report });
   });
 }
 
@@ -174,11 +173,11 @@ async function settingsOfNewCluster({ config, machine }: Site): Promise<ClusterS
   };
 }
 
-function courseText(course: Course, { cluster, node }: DaemonConfig): string {
-  if (course.kind === 'form') return `Form the cluster ${cluster.name}`;
-  if (course.kind !== 'join')
-    return `Wait for ${course.waitingFor.join(', ')}, and then form or join the cluster ${cluster.name}`;
-  const { id, knowsId } = course.member;
+function formationText(formation: FormationStep, { cluster, node }: DaemonConfig): string {
+  if (formation.kind === 'form') return `Form the cluster ${cluster.name}`;
+  if (formation.kind !== 'join')
+    return `Wait for ${formation.waitingFor.join(', ')}, and then form or join the cluster ${cluster.name}`;
+  const { id, knowsId } = formation.member;
   return knowsId
     ? `Replace the member ${node.id} of the cluster ${cluster.name}, through ${id}`
     : `Join the cluster ${cluster.name}, through ${id}`;

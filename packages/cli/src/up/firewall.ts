@@ -1,4 +1,5 @@
 // The part of `up` that concerns keepalived and conntrackd. It follows the start of raftwalld, as in `trial accept`.
+
 import { existsSync } from 'node:fs';
 import type { DaemonConfig } from '@raftwall/daemon/config';
 import { conntrackdProcesses, thisHost } from '@raftwall/daemon/host-checks';
@@ -18,6 +19,7 @@ import { keepalivedOfNewNode, type Plan, planNewFirewall } from '../setup/plan.t
 import { editKeepalived } from '../setup/procedure.ts';
 import { applyGrant, readAccessFor } from '../setup/read-access.ts';
 import { placeAgain } from '../setup/realignment.ts';
+import type { Services } from '../setup/services.ts';
 import {
   activateKeepalived,
   clientOf,
@@ -130,24 +132,73 @@ export function applyFirewall(
   const { config, machine, services } = site;
   return allOrNothing(async (undo, signal) => {
     const execution = { plan: shown, machine, undo, signal, report };
-    for (const grant of shown.grants) await applyGrant(grant, undo);
-    if (services !== null && shown.stopsConntrackd) await stopConntrackd(services, execution);
-    const failure = services === null ? null : await awaitReadiness(execution);
+    const failure = await startMember(services, execution, awaitReadiness);
     // Another firewall may have chosen its priority since the plan was shown.
     const plan = await inTurn(config, report, async () => {
       const present = { ...(await planMember(site)), grants: shown.grants };
       await writeKeepalived({ ...execution, plan: present });
-      // A keepalived that runs must learn that this firewall is not ready. Otherwise it stays stopped.
-      const isDue = editsKeepalived(config) && (failure === null || machine.isKeepalivedRunning);
-      if (services !== null && isDue)
-        await activateKeepalived(services, { ...execution, plan: present });
+      await followWithKeepalived(services, { ...execution, plan: present }, failure);
       return present;
     });
     return { plan, failure };
   }, undone);
 }
 
-async function writeKeepalived(execution: Execution): Promise<void> {
+/**
+ * The same steps for a plan whose files are written already. `init` and `join` end with them.
+ *
+ * @param onStarted called when raftwalld runs
+ * @returns the failed check of a joining firewall
+ */
+export async function applyServices(
+  services: Services | null,
+  execution: Execution,
+  onStarted: () => void = () => {},
+): Promise<string | null> {
+  const failure = await startMember(services, execution, () => {
+    onStarted();
+    return waitUntilReady(execution);
+  });
+  await followWithKeepalived(services, execution, failure);
+  return failure;
+}
+
+/** conntrackd stops before raftwalld starts, and keepalived keeps its old configuration until this firewall is ready. */
+async function startMember(
+  services: Services | null,
+  execution: Execution,
+  untilReady: (execution: Execution) => Promise<string | null>,
+): Promise<string | null> {
+  const { plan, undo, signal } = execution;
+  for (const grant of plan.grants) await applyGrant(grant, undo);
+  signal.throwIfAborted();
+  if (services === null) return null;
+  if (plan.stopsConntrackd) await stopConntrackd(services, execution);
+  await startRaftwalld(services, execution);
+  return await untilReady(execution);
+}
+
+export async function startRaftwalld(
+  services: Services,
+  { undo, report }: Pick<Execution, 'undo' | 'report'>,
+): Promise<void> {
+  await services.setEnabled('raftwalld', true, undo);
+  if (!(await services.isActive('raftwalld'))) report('Starting raftwalld');
+  await services.setActive('raftwalld', true, undo);
+}
+
+/** A keepalived that runs must learn that this firewall is not ready. Otherwise it stays stopped after a failed check. */
+async function followWithKeepalived(
+  services: Services | null,
+  execution: Execution,
+  failure: string | null,
+): Promise<void> {
+  const isDue = failure === null || execution.machine.isKeepalivedRunning;
+  if (services !== null && isDue && editsKeepalived(execution.plan.config))
+    await activateKeepalived(services, execution);
+}
+
+export async function writeKeepalived(execution: Execution): Promise<void> {
   const writer = new FileWriter(execution.undo);
   await storeBands(writer, execution.plan);
   await editKeepalived(writer, execution);

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
+import { Turns } from '@raftwall/replicator/tasks';
 import { type ConfigAnswer, type ConfigJob, type ConfigJobs, runJob } from './config-jobs.ts';
 import { ConfigError, fileFault } from './fault.ts';
 
@@ -11,7 +12,7 @@ const idleMs = 3_000;
 
 let worker: Worker | null = null;
 let idleTimer: NodeJS.Timeout | undefined;
-let tail: Promise<unknown> = Promise.resolve();
+const turns = new Turns();
 
 /**
  * Parses or validates a configuration in a running daemon. A large one takes seconds, and a leader whose event loop stalls loses its
@@ -33,9 +34,7 @@ function isSmall({ args }: ConfigJob): boolean {
 }
 
 async function inTurn(job: ConfigJob): Promise<unknown> {
-  const asked = tail.then(() => ask(job));
-  tail = asked.catch(() => undefined).then(() => undefined);
-  const answer = await asked;
+  const answer = await turns.take(() => ask(job));
   if ('faults' in answer) throw new ConfigError(answer.faults);
   return answer.result;
 }

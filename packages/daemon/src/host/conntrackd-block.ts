@@ -1,12 +1,11 @@
-import { execFile } from 'node:child_process';
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { CONNTRACKD_TABLE } from '@raftwall/netlink/constants';
 import type { DaemonConfig } from '../config/options.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
+import { runTool } from '../runtime/tool-output.ts';
 
 const table = `inet ${CONNTRACKD_TABLE}`;
 const loopback = '127.0.0.1';
@@ -74,7 +73,7 @@ function rulesOf(ports: readonly number[], heartbeatPort: number): string {
   }`;
 }
 
-function nft(commands: string): Promise<unknown> {
-  const env = { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin` };
-  return promisify(execFile)('nft', [commands], { env, timeout: nftTimeoutMs });
+async function nft(commands: string): Promise<void> {
+  const { error } = await runTool('nft', [commands], { timeoutMs: nftTimeoutMs });
+  if (error !== null) throw new Error(error);
 }

@@ -16,9 +16,9 @@ import { ask, type BlankNode } from '../setup/exchange.ts';
 import {
   askListedNodes,
   blankNodeOf,
-  type Course,
   contactBySecret,
-  courseOf,
+  type FormationStep,
+  formationStepOf,
   listedAddress,
 } from '../setup/formation.ts';
 import { localKeysFile } from '../setup/local-keys.ts';
@@ -84,11 +84,11 @@ export class Waiting {
     const { stop, onWaiting } = this.#dependencies;
     await onWaiting(this.#text);
     while (!stop.aborted) {
-      const course = courseOf(own, await askListedNodes(blank.config, blank.key));
+      const formation = formationStepOf(own, await askListedNodes(blank.config, blank.key));
       if (stop.aborted) break;
       // A file with an error, as during an edit, is no change.
       if (!isDeepStrictEqual(await this.#read().catch(() => blank), blank)) return false;
-      if (await this.#follow(course, blank, own)) {
+      if (await this.#follow(formation, blank, own)) {
         await storeMembership(blank.config);
         break;
       }
@@ -98,16 +98,17 @@ export class Waiting {
   }
 
   /** @returns Whether the node has a cluster now. */
-  async #follow(course: Course, blank: Blank, own: BlankNode): Promise<boolean> {
-    if (course.kind === 'join') return await this.#join(course, blank, own);
-    if (course.kind === 'conflict') return await giveUp(blank, course.reason);
-    if (course.kind !== 'form') return await this.#report(course.waitingFor, course.reason);
+  async #follow(formation: FormationStep, blank: Blank, own: BlankNode): Promise<boolean> {
+    if (formation.kind === 'join') return await this.#join(formation, blank, own);
+    if (formation.kind === 'conflict') return await giveUp(blank, formation.reason);
+    if (formation.kind !== 'form')
+      return await this.#report(formation.waitingFor, formation.reason);
     this.#dependencies.logger.info('No listed member has a cluster, so this node forms it');
     return true;
   }
 
   async #join(
-    { member, isOnlyMember }: Extract<Course, { kind: 'join' }>,
+    { member, isOnlyMember }: Extract<FormationStep, { kind: 'join' }>,
     blank: Blank,
     { id, runId }: BlankNode,
   ): Promise<boolean> {

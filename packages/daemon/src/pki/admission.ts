@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type JoinToken, LimitedLog, RateLimit, type TokenCreator } from '@raftwall/admin-api';
 import type { MemberChange } from '@raftwall/replicator';
+import { Turns } from '@raftwall/replicator/tasks';
 import { parseEndpoint } from '../config/net-fields.ts';
 import { backupAddresses } from '../part-options.ts';
 import { messageOf } from '../runtime/failure-text.ts';
@@ -25,7 +26,6 @@ import { hashOf, idOf } from '../setup/join-token.ts';
 import type { ApiTokenFile } from './api-token-file.ts';
 import { contactOf, type EnrollmentContext } from './context.ts';
 import type { JoinTokens } from './join-tokens.ts';
-import { oneAtATime } from './one-at-a-time.ts';
 import { conflictOf, replacementObstacle } from './replacement.ts';
 
 const badTokenLimit = { requestsPerSecondMax: 0.1, requestBurstMax: 5 };
@@ -41,7 +41,7 @@ export class Admission {
   readonly #apiFile: ApiTokenFile;
   readonly #refusals: LimitedLog;
   readonly #badTokens = new RateLimit(badTokenLimit, () => performance.now());
-  readonly #inTurn = oneAtATime();
+  readonly #turns = new Turns();
   readonly #startedMs = performance.now();
 
   constructor(context: EnrollmentContext, tokens: JoinTokens, apiFile: ApiTokenFile) {
@@ -73,7 +73,7 @@ export class Admission {
   enroll(request: Exchanges['enroll'][0], ip: string): Promise<Exchanges['enroll'][1]> {
     const { logger } = this.#context;
     const { token, id, address, receipt } = request;
-    return this.#inTurn(async () => {
+    return this.#turns.take(async () => {
       // In this order, a CA that is replaced meanwhile fails the check.
       const secrets = await this.#secrets();
       await this.#check(request, ip);
@@ -115,7 +115,7 @@ export class Admission {
   ): Promise<Exchanges['admit'][1]> {
     const { node, logger } = this.#context;
     const { id, address, isOnlyMember } = request;
-    return this.#inTurn(async () => {
+    return this.#turns.take(async () => {
       requireValid(request);
       // In this order, a CA that is replaced meanwhile fails the check.
       const secrets = await this.#secrets();
@@ -162,7 +162,7 @@ export class Admission {
 
   /** A used token is not enough for this: it may be in a shell's history. */
   withdraw(receipt: string, ip: string): Promise<null> {
-    return this.#inTurn(async () => {
+    return this.#turns.take(async () => {
       const id = await this.#tokens.userOf(receipt);
       if (id === null) return null;
       await this.#remove(id);

@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { ApiToken, ApiTokenDelivery, ApiTokenView, TokenCreator } from '@raftwall/admin-api';
 import { type MemberStatus, type TokenRecord, tokenRecordsMax } from '@raftwall/replicator';
+import { Turns } from '@raftwall/replicator/tasks';
 import { messageOf } from '../runtime/failure-text.ts';
 import { ask, type Exchanges, SetupRefusal } from '../setup/exchange.ts';
 import { hashOf, idOf } from '../setup/join-token.ts';
 import { apiUrl } from './api-url.ts';
 import { contactOf, type EnrollmentContext } from './context.ts';
-import { oneAtATime } from './one-at-a-time.ts';
 import { type ApiDetails, detailsOf, isUsable } from './token-details.ts';
 import type { TokenParts } from './token-parts.ts';
 
@@ -30,7 +30,7 @@ class TokenExistsError extends Error {
 export class ApiTokens {
   readonly #context: EnrollmentContext;
   readonly #parts: TokenParts;
-  readonly #inTurn = oneAtATime();
+  readonly #turns = new Turns();
 
   constructor(context: EnrollmentContext, parts: TokenParts) {
     this.#context = context;
@@ -156,7 +156,7 @@ export class ApiTokens {
 
   #commitIfFree(record: TokenRecord): Promise<boolean> {
     const { sync, store } = this.#parts;
-    return this.#inTurn(async () => {
+    return this.#turns.take(async () => {
       await sync.catchUp('Try again.');
       if (this.#hasOther(record)) return false;
       await store.merge([record]);

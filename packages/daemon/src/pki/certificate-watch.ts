@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { type Clock, nextBeatMs } from '@raftwall/replicator';
+import { Turns } from '@raftwall/replicator/tasks';
 import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
 
@@ -35,7 +36,7 @@ export class CertificateWatch {
   readonly #seen = new Map<CertificateSet, string>();
   #cancel: (() => void) | null = null;
   #isStopped = false;
-  #tail: Promise<void> = Promise.resolve();
+  readonly #turns = new Turns();
 
   constructor(
     options: CertificateWatchOptions,
@@ -59,7 +60,7 @@ export class CertificateWatch {
 
   /** Reads all of them, changed or not; resolves when that is done. */
   reload(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#turns.take(async () => {
       for (const set of this.#sets) await this.#reload(set, await signatureOf(set.files));
     });
   }
@@ -69,9 +70,11 @@ export class CertificateWatch {
     const nowMs = clock.nowMs();
     const delayMs = Math.ceil(nextBeatMs(nowMs, this.#options.intervalMs) - nowMs);
     this.#cancel = clock.setTimer(delayMs, () => {
-      void this.#inTurn(() => this.#look()).then(() => {
-        if (!this.#isStopped) this.#schedule();
-      });
+      void this.#turns
+        .take(() => this.#look())
+        .then(() => {
+          if (!this.#isStopped) this.#schedule();
+        });
     });
   }
 
@@ -94,11 +97,6 @@ export class CertificateWatch {
       const problem = `The new certificates of ${name} cannot be used, so the old ones stay in use`;
       logger.error({ files }, `${problem}: ${messageOf(error)}`);
     }
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    this.#tail = this.#tail.then(work);
-    return this.#tail;
   }
 }
 

@@ -1,5 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
+import { Turns } from '@raftwall/replicator/tasks';
 import { certificatesIn } from '../config/certificate-terms.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import type { Logger } from '../runtime/logger.ts';
@@ -30,7 +31,7 @@ export class Renewal {
   readonly #options: RepairOptions;
   readonly #dependencies: RenewalDependencies;
   #timer: NodeJS.Timeout | undefined;
-  #tail: Promise<void> = Promise.resolve();
+  readonly #turns = new Turns();
   #lastError = '';
   /** By the wall clock, so that a check follows at once when that is set. */
   #checkedAtMs = 0;
@@ -50,14 +51,14 @@ export class Renewal {
 
   stop(): Promise<void> {
     clearInterval(this.#timer);
-    return this.#tail;
+    return this.#turns.idle();
   }
 
   /** Never rejects: a failure is logged, and the next check tries again. */
   check(): Promise<void> {
     const { addresses, logger } = this.#dependencies;
     this.#checkedAtMs = Date.now();
-    this.#tail = this.#tail.then(async () => {
+    return this.#turns.take(async () => {
       try {
         await repairPki(this.#options, addresses(), (message) => logger.warn(message));
         await this.#renewNode(await this.#renewCa());
@@ -68,7 +69,6 @@ export class Renewal {
         this.#lastError = text;
       }
     });
-    return this.#tail;
   }
 
   /** Key and name stay, so the other members' certificates remain valid. */

@@ -1,10 +1,10 @@
 import { rm } from 'node:fs/promises';
 import { type TokenRecord, TokenTable } from '@raftwall/replicator';
+import { Turns } from '@raftwall/replicator/tasks';
 import { copyOf } from '../config/state-names.ts';
 import { readTextFile } from '../config/text-file.ts';
 import { messageOf } from '../runtime/failure-text.ts';
 import { replaceFile } from '../setup/replace-file.ts';
-import { oneAtATime } from './one-at-a-time.ts';
 import { type ApiDetails, isUsable, type JoinDetails } from './token-details.ts';
 
 const fileBytesMax = 8 << 20;
@@ -20,7 +20,7 @@ export class TokenStore {
   readonly #file: string;
   readonly #dependencies: TokenStoreDependencies;
   readonly #table = new TokenTable();
-  readonly #inTurn = oneAtATime();
+  readonly #turns = new Turns();
   #savedRevision = 0;
 
   constructor({ file }: { readonly file: string }, dependencies: TokenStoreDependencies) {
@@ -70,7 +70,7 @@ export class TokenStore {
   merge(records: readonly TokenRecord[]): Promise<void> {
     const table = this.#table;
     for (const record of records) if (table.lacks(record) && isUsable(record)) table.merge(record);
-    return this.#inTurn(async () => {
+    return this.#turns.take(async () => {
       const { revision } = table;
       if (revision === this.#savedRevision) return;
       const text = `${JSON.stringify(table.all())}\n`;

@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
+import { Turns } from '@raftwall/replicator/tasks';
 
 const pollMsMin = 1_900;
 /** A poll may take one part in so many of the time. */
@@ -58,15 +59,13 @@ export async function inSlices<Item, Result>(
 
 /** Runs a task one at a time. All calls during a run share the next run. */
 export function coalesced(task: () => Promise<void>): () => Promise<void> {
-  let last: Promise<unknown> = Promise.resolve();
+  const turns = new Turns();
   let next: Promise<void> | null = null;
   return () => {
-    if (next !== null) return next;
-    next = last.then(() => {
+    next ??= turns.take(() => {
       next = null;
       return task();
     });
-    last = Promise.allSettled([next]);
     return next;
   };
 }

@@ -3,10 +3,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 /** Forking blocks the event loop, about 10 ms per 100 MiB of memory. The pause after each fork is so many times as long. */
 const pauseAfterFork = 4;
-const timeoutMs = 30_000;
+const defaultTimeoutMs = 30_000;
 const outputBytesMax = 64 * 1024 * 1024;
-/** A service's PATH may lack where the tools are. */
-const toolPath = `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`;
 /** Node.js gives a child a socket as its input, which nft 1.0.9 refuses. A here-document is a pipe or a file. */
 const withPlainInput = 'exec "$0" "$@" <<END\n$(cat)\nEND';
 /** The shell's exit status for a missing program. */
@@ -23,10 +21,18 @@ export interface ToolOutput {
 export interface ToolOptions {
   readonly signal?: AbortSignal | undefined;
   readonly input?: string;
+  readonly cwd?: string | undefined;
+  /** Default: 30,000. */
+  readonly timeoutMs?: number;
   /** Of the program's address space. It needs `input`. */
   readonly memoryMiBMax?: number;
   /** Added to its environment. */
   readonly variables?: Readonly<Record<string, string>>;
+}
+
+/** A service's PATH may lack the directories of the tools. Their output is parsed, so it must not be translated. */
+export function toolEnvironment(): NodeJS.ProcessEnv {
+  return { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`, LC_ALL: 'C' };
 }
 
 /** Runs a program that lists rules or sets. */
@@ -46,20 +52,20 @@ export async function toolOutput(
 export function runTool(
   file: string,
   args: readonly string[],
-  { signal, input, memoryMiBMax, variables }: ToolOptions = {},
+  { signal, input, cwd, timeoutMs = defaultTimeoutMs, memoryMiBMax, variables }: ToolOptions = {},
 ): Promise<ToolOutput> {
-  const env = { ...process.env, ...variables, PATH: toolPath, LC_ALL: 'C' };
+  const env = { ...toolEnvironment(), ...variables };
   const limit = memoryMiBMax === undefined ? '' : `ulimit -v ${memoryMiBMax * 1_024}; `;
   const isFed = input !== undefined;
   return new Promise((resolve) => {
     const child = execFile(
       isFed ? '/bin/sh' : file,
       isFed ? ['-c', limit + withPlainInput, file, ...args] : args,
-      { timeout: timeoutMs, maxBuffer: outputBytesMax, env, signal },
+      { timeout: timeoutMs, maxBuffer: outputBytesMax, env, signal, cwd },
       (failure, text, stderr) => {
         if (failure === null) return resolve({ text, error: null, isMissing: false, stderr });
         const isMissing = failure.code === (isFed ? notFound : 'ENOENT');
-        const reason = /^[^#\n].*/m.exec(stderr)?.[0] ?? silentReason(failure);
+        const reason = /^[^#\n].*/m.exec(stderr)?.[0] ?? silentReason(failure, timeoutMs);
         resolve({
           text: '',
           error: isMissing ? `${file} is not installed` : `${file} failed: ${reason}`,
@@ -73,7 +79,10 @@ export function runTool(
   });
 }
 
-function silentReason({ code, killed, signal, message }: ExecFileException): string {
+function silentReason(
+  { code, killed, signal, message }: ExecFileException,
+  timeoutMs: number,
+): string {
   if (typeof code === 'string') return message;
   return killed ? `it did not finish within ${timeoutMs} ms` : `it exited with ${code ?? signal}`;
 }

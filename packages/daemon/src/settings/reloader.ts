@@ -1,3 +1,4 @@
+import { Turns } from '@raftwall/replicator/tasks';
 import type { LoadedConfig } from '../config/config-file.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import { planReload } from '../config/reload-plan.ts';
@@ -21,7 +22,7 @@ export class Reloader {
   #config: DaemonConfig;
   /** Already logged. */
   #warnings: readonly string[];
-  #tail: Promise<void> = Promise.resolve();
+  readonly #turns = new Turns();
   #isStopped = false;
 
   constructor({ config, warnings }: LoadedConfig, dependencies: ReloaderDependencies) {
@@ -33,13 +34,12 @@ export class Reloader {
   /** Never rejects: a reload that fails is logged. */
   reload(): Promise<void> {
     const { logger } = this.#dependencies;
-    this.#tail = this.#tail
-      .then(() => this.#reload())
+    return this.#turns
+      .take(() => this.#reload())
       .catch((error: unknown) => {
         const cause = messageOf(error).replaceAll('\n', '. ');
         logger.error(`Reload failed, the running configuration is unchanged. ${cause}`);
       });
-    return this.#tail;
   }
 
   /** From now on a reload does nothing. */

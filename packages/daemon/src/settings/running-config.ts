@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { SettingsRevision } from '@raftwall/replicator';
+import { Turns } from '@raftwall/replicator/tasks';
 import { offLoop } from '../config/config-thread.ts';
 import type { DaemonConfig } from '../config/options.ts';
 import { changedKeys } from '../config/reload-plan.ts';
@@ -28,7 +29,7 @@ export class RunningConfig {
   readonly #apply: (config: DaemonConfig) => Promise<void>;
   #tried: SettingsRevision | undefined | null = null;
   #retryAtMs = Number.POSITIVE_INFINITY;
-  #tail: Promise<unknown> = Promise.resolve();
+  readonly #turns = new Turns();
   #isStopped = false;
 
   constructor(file: DaemonConfig, logger: Logger, apply: (config: DaemonConfig) => Promise<void>) {
@@ -73,12 +74,12 @@ export class RunningConfig {
       [this.#tried, this.#retryAtMs] = [logged, Number.POSITIVE_INFINITY];
       void this.#inTurn(() => this.#take(logged));
     }
-    await this.#tail;
+    await this.#turns.idle();
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#tail;
+    await this.#turns.idle();
   }
 
   async #take(logged: SettingsRevision | undefined): Promise<void> {
@@ -105,8 +106,6 @@ export class RunningConfig {
   }
 
   #inTurn(task: () => Promise<void>): Promise<void> {
-    const done = this.#tail.then(() => (this.#isStopped ? undefined : task()));
-    this.#tail = Promise.allSettled([done]);
-    return done;
+    return this.#turns.take(async () => (this.#isStopped ? undefined : await task()));
   }
 }

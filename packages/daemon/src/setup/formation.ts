@@ -22,7 +22,7 @@ interface SilentNode {
 export type ListedNode = BlankNode | MemberNode | SilentNode;
 
 /** What a blank node does next. */
-export type Course =
+export type FormationStep =
   | { readonly kind: 'form' }
   | { readonly kind: 'join'; readonly member: MemberNode; readonly isOnlyMember: boolean }
   /** `wrong-secret` waits too, because it may be the other node that has the wrong one. */
@@ -101,7 +101,7 @@ function causeOf(error: unknown): string {
 }
 
 /** A silent node may have a cluster. So only a member with a quorum is joined before all have answered. */
-export function courseOf(own: BlankNode, others: readonly ListedNode[]): Course {
+export function formationStepOf(own: BlankNode, others: readonly ListedNode[]): FormationStep {
   const members = others.filter((it) => it.kind === 'member');
   const silent = others.filter((it) => 'cause' in it);
   const conflict = members.find((it) => it.conflict !== null)?.conflict;
@@ -118,14 +118,14 @@ export function courseOf(own: BlankNode, others: readonly ListedNode[]): Course 
   }
   if (members.length > 1) return waitFor(members, 'The cluster has no quorum.');
   if (members[0]) return { kind: 'join', member: members[0], isOnlyMember: true };
-  return formingCourse(
+  return formingStep(
     own,
     others.filter((it) => it.kind === 'blank'),
   );
 }
 
 /** Nodes with the same list choose the same founder, so at most one of them forms a cluster. */
-function formingCourse(own: BlankNode, others: readonly BlankNode[]): Course {
+function formingStep(own: BlankNode, others: readonly BlankNode[]): FormationStep {
   const differing = others.filter(({ members }) => members !== own.members);
   if (differing.length > 0) return waitFor(differing, 'cluster.members is different there.');
   const firewalls = [own, ...others].filter(({ mayForm }) => mayForm);
@@ -140,6 +140,6 @@ function formingCourse(own: BlankNode, others: readonly BlankNode[]): Course {
   return founder === own ? { kind: 'form' } : waitFor([founder], 'It forms the cluster.');
 }
 
-function waitFor(nodes: readonly ListedNode[], reason: string): Course {
+function waitFor(nodes: readonly ListedNode[], reason: string): FormationStep {
   return { kind: 'wait', reason, waitingFor: nodes.map(({ id }) => id) };
 }

@@ -15,6 +15,7 @@ export {
   stateNames,
   tokenRecordsName,
 } from '../config/state-names.ts';
+export { toolEnvironment } from '../runtime/tool-output.ts';
 export {
   certifiedAddresses,
   issueCa,
@@ -45,9 +46,9 @@ export {
 export {
   askListedNodes,
   blankNodeOf,
-  type Course,
   contactBySecret,
-  courseOf,
+  type FormationStep,
+  formationStepOf,
   listedAddress,
   placeOf,
 } from './formation.ts';

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { type AddressMonitor, FrameSocket, RouteLookup } from '@raftwall/netlink';
+import { type AddressMonitor, macText, PacketSocket, RouteLookup } from '@raftwall/netlink';
 import {
   bucketOf,
   type PathFindings,
@@ -22,6 +22,13 @@ import type { RulesetInputs } from './ruleset.ts';
 
 type Link = SteeringLink & RulesetInputs['links'][number];
 
+const socketOptions = {
+  etherType: steeringEtherType,
+  patterns: [[]],
+  packetBytesMax: 512,
+  bufferBytes: 256 * 1024,
+  packetsMax: 1_000,
+};
 const loopback = { index: 1, mac: '00:00:00:00:00:00' };
 const vrrpMacPrefix = '00:00:5e:00:0';
 const routesAgeMs = 500;
@@ -47,7 +54,7 @@ export class HostSteering implements SteeringKernel {
   readonly #paths: PathWatch;
   readonly #routes = new RouteLookup();
   /** By interface index. */
-  readonly #sockets = new Map<number, FrameSocket>();
+  readonly #sockets = new Map<number, PacketSocket>();
   #linkError: string | null = null;
   #outsideVips: readonly string[] = [];
   #insideNetworks: readonly string[] = [];
@@ -127,16 +134,17 @@ export class HostSteering implements SteeringKernel {
   }
 
   send(link: number, to: string, frame: Buffer): void {
-    const { index, mac } = this.links[link]!;
-    this.#sockets.get(index)?.send(mac, to, frame);
+    this.#send(this.links[link]!.index, to, frame);
   }
 
   sendToSelf(frame: Buffer): void {
-    this.#sockets.get(loopback.index)?.send(loopback.mac, loopback.mac, frame);
+    this.#send(loopback.index, loopback.mac, frame);
   }
 
   receive(link: number, onFrame: (mac: string, frame: Buffer) => void): void {
-    this.#sockets.get(this.links[link]!.index)?.receive(onFrame);
+    this.#sockets
+      .get(this.links[link]!.index)
+      ?.receive((frame, length, _, from) => onFrame(macText(from), frame.subarray(0, length)));
   }
 
   ensure(rules: SteeringRules, owners: readonly number[]): boolean {
@@ -228,6 +236,11 @@ export class HostSteering implements SteeringKernel {
     return virtual ? `${virtual.name} on ${name} has a virtual MAC address (use_vmac)` : null;
   }
 
+  #send(index: number, to: string, frame: Buffer): void {
+    const mac = Buffer.from(to.replaceAll(':', ''), 'hex');
+    this.#sockets.get(index)?.send(index, mac, (packet) => frame.copy(packet));
+  }
+
   #open(links: readonly Link[]): void {
     const wanted = [loopback, ...links].map(({ index }) => index);
     for (const [index, socket] of this.#sockets) {
@@ -235,7 +248,7 @@ export class HostSteering implements SteeringKernel {
     }
     for (const index of wanted) {
       if (!this.#sockets.has(index))
-        this.#sockets.set(index, new FrameSocket(index, steeringEtherType));
+        this.#sockets.set(index, new PacketSocket({ ...socketOptions, interfaceIndex: index }));
     }
   }
 

@@ -1,7 +1,8 @@
-import { type ExecFileOptionsWithStringEncoding, execFile, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { lstat } from 'node:fs/promises';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { dirname } from 'node:path';
+import { runTool, toolEnvironment } from '../runtime/tool-output.ts';
 import type { Interfaces } from './address-placement.ts';
 
 /** The user that the package creates and its systemd unit runs as. */
@@ -23,10 +24,8 @@ export function fifoUser(fifo: string): string | null {
 /** Whether `enable_script_security` makes the installed keepalived disable a program: from 2.3 on, its directory must be no link. */
 export async function isRefusedProgram(program: string): Promise<boolean> {
   if (!(await lstat(dirname(program)).catch(() => null))?.isSymbolicLink()) return false;
-  const banner = await new Promise<string>((resolve) => {
-    execFile('keepalived', ['--version'], toolOptions(), (_, out, err) => resolve(out + err));
-  }).catch(() => '');
-  const version = /^Keepalived v([\d.]+)/m.exec(banner)?.[1] ?? '0';
+  const { text, stderr = '' } = await runTool('keepalived', ['--version']);
+  const version = /^Keepalived v([\d.]+)/m.exec(text + stderr)?.[1] ?? '0';
   return version.localeCompare('2.3', 'en', { numeric: true }) >= 0;
 }
 
@@ -53,11 +52,11 @@ export function deviceInterfaces(): Interfaces {
 
 /** Null if the program is missing or fails. */
 function output(program: string, args: readonly string[]): string | null {
-  const { status, stdout } = spawnSync(program, args, toolOptions());
+  const limits = { timeout: 15_000, maxBuffer: 64 * 1024 * 1024 };
+  const { status, stdout } = spawnSync(program, args, {
+    ...limits,
+    encoding: 'utf8',
+    env: toolEnvironment(),
+  });
   return status === 0 ? stdout.trim() : null;
-}
-
-function toolOptions(): ExecFileOptionsWithStringEncoding & { readonly encoding: 'utf8' } {
-  const env = { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin` };
-  return { encoding: 'utf8', env, timeout: 15_000, maxBuffer: 64 * 1024 * 1024 };
 }

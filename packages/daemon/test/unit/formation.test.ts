@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { conflictOf, replacementObstacle } from '../../src/pki/replacement.ts';
 import { Restarts } from '../../src/pki/restarts.ts';
 import { Turn } from '../../src/pki/turn.ts';
-import { courseOf } from '../../src/setup/formation.ts';
+import { formationStepOf } from '../../src/setup/formation.ts';
 
 const blank = (id, more = {}) => ({
   kind: 'blank' as const,
@@ -22,7 +22,7 @@ const member = (id, more = {}) => ({
 const silent = (id) => ({ kind: 'silent' as const, id, cause: 'no answer' });
 const stranger = (id) => ({ kind: 'wrong-secret' as const, id, cause: 'another secret' });
 
-describe('the course of a blank node', () => {
+describe('the next step of a blank node', () => {
   it.each([
     ['alone', [], { kind: 'form' }],
     ['all are blank', [blank('b'), blank('c')], { kind: 'form' }],
@@ -49,7 +49,9 @@ describe('the course of a blank node', () => {
       [member('b', { hasQuorum: true }), member('c', { conflict: 'it runs' })],
       { kind: 'conflict' },
     ],
-  ])('%s', (_, others, course) => expect(courseOf(blank('a'), others)).toMatchObject(course));
+  ])('%s', (_, others, formation) =>
+    expect(formationStepOf(blank('a'), others)).toMatchObject(formation),
+  );
 
   it('at most one of three forms, whatever each is and whoever answers', () => {
     const ids = ['a', 'b', 'c'];
@@ -60,7 +62,7 @@ describe('the course of a blank node', () => {
       const seen = nodes.map((it, at) => ((draw >> (6 + at)) & 1 ? silent(it.id) : it));
       const founders = nodes.filter(
         (own) =>
-          courseOf(
+          formationStepOf(
             own,
             seen.filter(({ id }) => id !== own.id),
           ).kind === 'form',

@@ -36,7 +36,7 @@ export class Glob {
   matches(pattern: string, directory: string): readonly string[] {
     let paths = [pattern.startsWith('/') ? '' : directory];
     for (const part of pattern.split('/').filter((it) => it !== '')) {
-      const wildcard = hasWildcard(part) ? expressionOf(part) : null;
+      const wildcard = hasWildcard(part) ? wildcardExpression(part) : null;
       this.#budget.spend('entries', paths.length, this.#place);
       paths = paths.flatMap((parent) => {
         if (wildcard === null) return [`${parent}/${part.replace(/\\(.)/gs, '$1')}`];
@@ -93,7 +93,8 @@ const classes: Readonly<Record<string, string>> = {
   xdigit: '0-9A-Fa-f',
 };
 
-function expressionOf(part: string): RegExp {
+/** Matches the names in a directory as one part of a pattern does. */
+export function wildcardExpression(part: string): RegExp {
   const pieces = [''];
   for (const [token, not, set] of part.matchAll(/\[([!^]?)(\]?(?:\[:\w+:\]|[^\]])*)\]|\\?./gs)) {
     if (token === '*') pieces.push('');

@@ -10,6 +10,7 @@ export {
   scriptsReading,
 } from './conf.ts';
 export { type ConfDigests, digestsOf } from './digests.ts';
+export { wildcardExpression } from './glob.ts';
 export { asWritten, OWNER_PRIORITY, type VrrpInstance } from './instance.ts';
 export { isOutdatedScript, livenessScriptOf, opensTrackFile } from './liveness.ts';
 export {

@@ -17,8 +17,6 @@ const PACKET_HOST = 0;
 const SKF_AD_PKTTYPE = -0x1000 + 4;
 const Bpf = { loadByte: 0x30, jumpIfEqual: 0x15, return: 0x06 } as const;
 
-const PACKET_BYTES_MAX = 128;
-
 /** The bytes that a packet has. Offsets count from the end of the Ethernet header. */
 export type Pattern = readonly (readonly [offset: number, value: number])[];
 
@@ -31,6 +29,8 @@ export interface PacketSocketOptions {
   readonly interfaceIndex: number;
   /** It receives the packets that match one of them. A packet that is too short for one is dropped, so the shortest comes first. */
   readonly patterns: readonly Pattern[];
+  /** A longer packet is cut off. Default: 128. */
+  readonly packetBytesMax?: number;
   readonly bufferBytes: number;
   /** In one call of `receive`, so that a flood cannot keep the thread busy. */
   readonly packetsMax: number;
@@ -43,7 +43,7 @@ type PacketListener = (packet: Buffer, length: number, interfaceIndex: number, m
 export class PacketSocket {
   readonly #fd: number;
   readonly #packetsMax: number;
-  readonly #packet = Buffer.from(nativeBytes(PACKET_BYTES_MAX).buffer);
+  readonly #packet: Buffer;
   readonly #to = Buffer.from(nativeBytes(SOCKADDR_LL_BYTES).buffer);
   readonly #from = Buffer.from(nativeBytes(SOCKADDR_LL_BYTES).buffer);
   readonly #fromMac = this.#from.subarray(MAC_AT, MAC_AT + MAC_BYTES);
@@ -51,6 +51,7 @@ export class PacketSocket {
 
   /** @throws {NetlinkError} EPERM without CAP_NET_RAW. */
   constructor(options: PacketSocketOptions) {
+    this.#packet = Buffer.from(nativeBytes(options.packetBytesMax ?? 128).buffer);
     this.#packetsMax = options.packetsMax;
     this.#to.writeUInt16LE(AF_PACKET, 0);
     this.#to.writeUInt16BE(options.etherType, 2);
@@ -58,7 +59,7 @@ export class PacketSocket {
     this.#to[MAC_AT - 1] = MAC_BYTES;
     this.#fd = checked('socket', libc.socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     try {
-      attachFilter(this.#fd, filterOf(options.patterns));
+      attachFilter(this.#fd, filterOf(options.patterns, this.#packet.length));
       setReceiveBuffer(this.#fd, options.bufferBytes);
       setSendBuffer(this.#fd, options.bufferBytes);
       checked('bind', libc.bind(this.#fd, this.#to, this.#to.length));
@@ -92,14 +93,14 @@ export class PacketSocket {
   }
 }
 
-function filterOf(patterns: readonly Pattern[]): Uint8Array {
+function filterOf(patterns: readonly Pattern[], bytesMax: number): Uint8Array {
   const program = [
     ...patterns.flatMap((tests) => [
       ...tests.flatMap(([offset, value], at) => [
         { code: Bpf.loadByte, value: offset, skippedIfFalse: 0 },
         { code: Bpf.jumpIfEqual, value, skippedIfFalse: 2 * (tests.length - at) - 1 },
       ]),
-      { code: Bpf.return, value: PACKET_BYTES_MAX, skippedIfFalse: 0 },
+      { code: Bpf.return, value: bytesMax, skippedIfFalse: 0 },
     ]),
     { code: Bpf.return, value: 0, skippedIfFalse: 0 },
   ];

@@ -86,9 +86,9 @@ export class Tasks {
   }
 }
 
-/** Work of which only one piece may be under way: whoever comes meanwhile waits, in order. */
+/** A lock: it runs one piece of work at a time, in the order of the calls. */
 export class Turns {
-  /** The pieces that have yet to begin. */
+  /** How many pieces have yet to begin. */
   waiting = 0;
   #tail: Promise<unknown> = Promise.resolve();
 
@@ -101,6 +101,11 @@ export class Turns {
     });
     this.#tail = turn.catch(() => undefined);
     return turn;
+  }
+
+  /** Resolves when all work so far has ended. */
+  async idle(): Promise<void> {
+    await this.#tail;
   }
 }
 

@@ -1,7 +1,7 @@
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
+import { runTool } from '../../runtime/tool-output.ts';
 import { processesNamed } from './processes.ts';
 
 /** This machine, as the checks see it. */
@@ -17,7 +17,6 @@ export interface Host {
   readonly isRoot: boolean;
 }
 
-const outputBytesMax = 64 * 1024 * 1024;
 const toolTimeoutMs = 15_000;
 
 /** The machine and network namespace that this process runs in. */
@@ -27,15 +26,10 @@ export const thisHost: Host = {
   processes: processesNamed,
   addresses: () =>
     Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map((it) => it.address)),
-  output: (file, args) =>
-    new Promise((resolve) => {
-      const options = {
-        timeout: toolTimeoutMs,
-        maxBuffer: outputBytesMax,
-        env: { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`, LC_ALL: 'C' },
-      };
-      execFile(file, args, options, (failure, stdout) => resolve(failure === null ? stdout : null));
-    }),
+  output: async (file, args) => {
+    const { text, error } = await runTool(file, args, { timeoutMs: toolTimeoutMs });
+    return error === null ? text : null;
+  },
 };
 
 /** procfs does not block, and the thread pool would cost more than the read. */
