@@ -1,19 +1,8 @@
 /**
- * Raft for TypeScript: a core without I/O (`RaftCore`), and a driver that runs it over ports (`RaftNode`).
+ * Raft for TypeScript. Begin with `openNode`, which starts one member of a cluster.
  *
- * Who uses `RaftNode` has these duties:
- *
- * 1. Give it a `LogStore` whose `append` reports done only when everything of the batch is durable, in order.
- * 2. Give it a `StateMachine` that is deterministic, and whose `appliedIndex` never runs ahead of what its own storage holds.
- * 3. Keep `ProposalUnknownError` apart from the other failures: that proposal may still commit, so a retry must be
- *    recognisable as the same (a sequence number in the data, or a `ClientSession`).
- * 4. For a linearizable read: await `readIndex()`, then wait until `appliedIndex` has reached it, then read.
- * 5. Call `compact(index)` only for an index that the state machine has made durable, by itself or in a snapshot.
- * 6. On `storageFailed` or `failed` the member is down for good: say so, close it, end the process. Until it is closed, one whose
- *    storage has failed can still `submit` to the leader what must not be lost with it.
- * 7. Name the same `members` on every member and at every start, until the first change of membership is in the log.
- *
- * `raft-ts/core` is the core alone.
+ * It is built from `RaftNode`, `SegmentLogStore`, `FileSnapshotStore` and `TcpTransport`. `docs/parts.md` shows how to combine
+ * those yourself. `raft-ts/core` is the algorithm alone, without I/O.
  */
 
 export * from './core/index.ts';
@@ -73,6 +62,9 @@ export type {
   StrangerPolicy,
   Transport,
 } from './ports.ts';
+export type { StateSnapshots } from './replica/json-state-machine.ts';
+export { type OpenNodeOptions, openNode } from './replica/open-node.ts';
+export type { Replica } from './replica/replica.ts';
 export * from './sessions/index.ts';
 export * from './storage/index.ts';
 export * from './transport/index.ts';

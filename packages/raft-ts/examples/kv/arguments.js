@@ -17,7 +17,6 @@ const idBytesMax = 255;
  * @property {string} id Name of this member.
  * @property {Record<string, string>} members The first members and where to dial each; equal on all of them.
  * @property {string} listen Where this member listens for the others.
- * @property {string} advertise Where the others dial it.
  * @property {string} data Directory of this member alone: log, term and vote, snapshots, known peers.
  * @property {number} httpPort Where clients are served, 0 to 65535; 0 takes any free port.
  * @property {number} snapshotEntries Log entries between two snapshots.
@@ -59,7 +58,6 @@ export function parseArguments(words) {
     id,
     members,
     listen: parseAddress('--listen', listen),
-    advertise: own ?? listen,
     data,
     httpPort: parseNumber('--http', http, 0, 65535),
     snapshotEntries: parseNumber('--snapshot-entries', values['snapshot-entries'], 1, 2 ** 31),

@@ -1,18 +1,17 @@
 import { createServer, STATUS_CODES } from 'node:http';
 import { NotLeaderError } from 'raft-ts';
 import { failed, misdirected, unavailable } from './answers.js';
-import { encodeCommand } from './kv-store.js';
 import { changeMember } from './members-api.js';
 import { RequestError, readText } from './request-body.js';
 
 /**
  * @import { IncomingMessage, ServerResponse } from 'node:http'
  * @import { Duplex } from 'node:stream'
- * @import { RaftNode } from 'raft-ts'
+ * @import { Replica } from 'raft-ts'
  * @import { Answer } from './answers.js'
  * @import { Command, KvStore, Outcome } from './kv-store.js'
  *
- * @typedef {{ node: RaftNode<Outcome | null>, store: KvStore }} Member
+ * @typedef {{ node: Replica<Command, Outcome>, store: KvStore }} Member
  */
 
 const connectionsMax = 1024;
@@ -24,8 +23,6 @@ const malformedStatus = new Map([
   ['ERR_HTTP_REQUEST_TIMEOUT', 408],
 ]);
 const lingerMs = 2000;
-/** How long a read waits for this member to apply what it must see, milliseconds. */
-const catchUpTimeoutMs = 2000;
 
 /** @param {Member} member */
 export function createHttpApi(member) {
@@ -72,7 +69,8 @@ async function route(member, request) {
   const { method = '', url = '' } = request;
   if (method === 'GET' && url === '/status') return { status: 200, body: member.node.status() };
   const [, memberName] = /^\/members\/([^/?]+)$/.exec(url) ?? [];
-  if (memberName !== undefined) return changeMember(member.node, request, decodeKey(memberName));
+  if (memberName !== undefined)
+    return changeMember(member.node.raft, request, decodeKey(memberName));
   const [, name, action = ''] = /^\/kv\/([^/?]+)(\/cas)?$/.exec(url) ?? [];
   if (name === undefined) throw new RequestError(404, 'no such route');
   const key = decodeKey(name);
@@ -99,16 +97,16 @@ async function write({ node }, command) {
   const { role, leader } = node.status();
   if (role !== 'leader') return misdirected(leader);
   try {
-    const { index, result } = await node.propose(encodeCommand(command));
-    if (result?.written) return { status: 200, body: { index } };
-    return { status: 409, body: { index, found: result?.found } };
+    const { index, result } = await node.propose(command);
+    if (result.written) return { status: 200, body: { index } };
+    return { status: 409, body: { index, found: result.found } };
   } catch (error) {
     return failed(error);
   }
 }
 
 /**
- * Linearizable on any member: the index that `readIndex` names covers every write that was answered before this call.
+ * Linearizable on any member: it sees every write that was answered before this call.
  *
  * @param {Member} member
  * @param {string} key
@@ -116,38 +114,12 @@ async function write({ node }, command) {
  */
 async function read({ node, store }, key) {
   try {
-    const index = await node.readIndex();
-    if (!(await hasApplied(node, index))) return unavailable('none');
+    const value = await node.read(() => store.get(key));
+    if (value === null) return { status: 404, body: { error: 'no such key' } };
+    return { status: 200, body: value };
   } catch (error) {
     return error instanceof NotLeaderError ? misdirected(error.leader) : unavailable('none');
   }
-  const value = store.get(key);
-  return value === null
-    ? { status: 404, body: { error: 'no such key' } }
-    : { status: 200, body: value };
-}
-
-/**
- * Waits until `index` has been applied here; false when that takes too long.
- *
- * @param {Member['node']} node
- * @param {number} index
- * @returns {Promise<boolean>}
- */
-function hasApplied(node, index) {
-  if (node.status().appliedIndex >= index) return Promise.resolve(true);
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => finish(false), catchUpTimeoutMs);
-    const unlisten = node.on('applied', (applied) => {
-      if (applied >= index) finish(true);
-    });
-    /** @param {boolean} isApplied */
-    const finish = (isApplied) => {
-      clearTimeout(timer);
-      unlisten();
-      resolve(isApplied);
-    };
-  });
 }
 
 /** @param {string} name */

@@ -1,19 +1,15 @@
-/**
- * Wires a member up: a durable log, snapshots, a transport and a state machine make a Raft node, and HTTP stands in front
- * of it.
- */
-import { join } from 'node:path';
-import { FileSnapshotStore, RaftNode, SegmentLogStore, TcpTransport } from 'raft-ts';
+/** One member: a Raft node that applies commands to the store, with HTTP in front of it. */
+import { openNode } from 'raft-ts';
 import { createHttpApi } from './http-api.js';
 import { KvStore } from './kv-store.js';
 
 /**
  * @import { Arguments } from './arguments.js'
  * @import { Server } from 'node:http'
- * @import { Outcome } from './kv-store.js'
+ * @import { Replica } from 'raft-ts'
+ * @import { Command, Outcome } from './kv-store.js'
  */
 
-const clusterId = 'kv-example';
 /** How long answers may take on the way out before connections are cut, milliseconds. */
 const farewellMs = 1000;
 
@@ -25,20 +21,21 @@ const farewellMs = 1000;
  */
 export async function runMember(options) {
   const store = new KvStore();
-  const node = await openNode(options, store);
+  const node = await open(options, store);
   const server = createHttpApi({ node, store });
   /** @param {Error} error */
   const fail = (error) => {
-    // A member whose log or state machine has failed is down for good (duty 6).
+    // A member whose log or state machine has failed is down for good.
     console.error(error.message);
     process.exitCode = 1;
     void close(node, server);
   };
-  node.on('leader', (id, term) => console.log(`leader is ${id ?? 'unknown'}, term ${term}`));
-  node.on('snapshotInstalled', ({ lastIndex }) => console.log(`took a snapshot of ${lastIndex}`));
-  node.on('snapshotFailed', (error) => console.error(error.message));
-  node.once('storageFailed', fail);
-  node.once('failed', fail);
+  node.raft.on('leader', (id, term) => console.log(`leader is ${id ?? 'unknown'}, term ${term}`));
+  node.raft.on('snapshotInstalled', ({ lastIndex }) =>
+    console.log(`took a snapshot of ${lastIndex}`),
+  );
+  node.raft.once('storageFailed', fail);
+  node.raft.once('failed', fail);
   server.once('error', fail);
   server.listen(options.httpPort, () => {
     console.log(`member ${options.id} serves`, server.address());
@@ -47,46 +44,34 @@ export async function runMember(options) {
 }
 
 /**
- * Damaged files, a directory that is in use, an address that is taken: the message says which.
- *
  * @param {Arguments} options
  * @param {KvStore} store
  */
-async function openNode({ id, members, snapshotEntries, ...options }, store) {
-  const directory = join(options.data, 'log');
+async function open(options, store) {
   try {
-    const log = new SegmentLogStore({ directory, clusterId, segmentBytes: options.segmentBytes });
-    const transport = new TcpTransport(
-      {
-        clusterId,
-        id,
-        listen: options.listen,
-        advertise: options.advertise,
-        insecure: true, // plain TCP: give `tls` wherever strangers can reach the port
-        peersFile: join(options.data, 'peers.json'),
+    return await openNode({
+      directory: options.data,
+      id: options.id,
+      members: options.members,
+      apply: (/** @type {Command} */ command) => store.apply(command),
+      snapshots: {
+        save: () => store.values,
+        restore: (pairs) => {
+          store.values = new Map(pairs);
+        },
       },
-      {
-        incarnation: () => log.incarnation,
-        onPeerRefused: (refusal) => console.error(refusal.message),
-        onError: (error) => console.error(error.message),
-      },
-    );
-    const snapshots = new FileSnapshotStore({
-      directory: join(options.data, 'snapshots'),
-      clusterId,
+      clusterId: 'kv-example',
+      listen: options.listen,
+      insecure: true, // plain TCP: give `tls` wherever strangers can reach the port
+      segmentBytes: options.segmentBytes,
+      proposalTimeoutMs: 3000,
+      readTimeoutMs: 2000,
+      snapshotEntriesMax: options.snapshotEntries,
+      compactionTrailingEntries: Math.min(options.snapshotEntries, 4096),
+      onWarning: (error) => console.error(error.message),
     });
-    return await RaftNode.open(
-      {
-        id,
-        members,
-        proposalTimeoutMs: 3000,
-        readTimeoutMs: 2000,
-        snapshotEntriesMax: snapshotEntries,
-        compactionTrailingEntries: Math.min(snapshotEntries, 4096),
-      },
-      { store: log, transport, stateMachine: store, snapshots },
-    );
   } catch (error) {
+    // Damaged files, a directory that is in use, an address that is taken: the message says which.
     console.error(/** @type {Error} */ (error).message);
     process.exit(1);
   }
@@ -95,14 +80,14 @@ async function openNode({ id, members, snapshotEntries, ...options }, store) {
 /**
  * Leaves in order: leadership goes to another member first, so that nobody waits for an election.
  *
- * @param {RaftNode<Outcome | null>} node
+ * @param {Replica<Command, Outcome>} node
  * @param {Server} server
  */
 async function leave(node, server) {
   const { role, members } = node.status();
-  const successor = members.find(({ id, reachable }) => id !== node.id && reachable);
+  const successor = members.find(({ id, reachable }) => id !== node.raft.id && reachable);
   if (role === 'leader' && successor !== undefined) {
-    await node.transferLeadership(successor.id).catch((error) => console.error(error.message));
+    await node.raft.transferLeadership(successor.id).catch((error) => console.error(error.message));
   }
   await close(node, server);
 }
@@ -110,7 +95,7 @@ async function leave(node, server) {
 /**
  * What still waits for an outcome is answered with `unknown`; the process ends with its last connection.
  *
- * @param {RaftNode<Outcome | null>} node
+ * @param {Replica<Command, Outcome>} node
  * @param {Server} server
  */
 async function close(node, server) {

@@ -17,7 +17,8 @@ const retryMs = 100;
  * `PUT /members/ID` with `HOST:PORT` adds a member, which gets the log first and votes when it is level.
  * `DELETE /members/ID` removes one. Asked of the leader.
  *
- * @param {RaftNode<unknown>} node
+ * @template R
+ * @param {RaftNode<R>} node
  * @param {IncomingMessage} request
  * @param {NodeId} id
  * @returns {Promise<Answer>}
@@ -38,7 +39,8 @@ export async function changeMember(node, request, id) {
 /**
  * Asks again and again whether the learner is level. After the deadline it stays one; the request may be repeated.
  *
- * @param {RaftNode<unknown>} node
+ * @template R
+ * @param {RaftNode<R>} node
  * @param {NodeId} id
  */
 async function promote(node, id) {

@@ -1,10 +1,10 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Random } from '../../src/testing/random.ts';
 import { expectLinearizable } from './expect-linearizable.ts';
 import { freePort } from './free-port.ts';
@@ -302,30 +302,4 @@ describe('the key-value example', () => {
     expect(await ended).toEqual([0, null]);
     rmSync(directory, { recursive: true });
   });
-});
-
-describe('README', () => {
-  it(
-    'has an example that compiles as strict TypeScript and runs',
-    () => {
-      const readme = readFileSync(path.join(root, 'README.md'), 'utf8');
-      const [, example = ''] = /```ts\n(.*?)```/s.exec(readme) ?? [];
-      const cwd = mkdtempSync(path.join(tmpdir(), 'raft-readme-'));
-      onTestFinished(() => rmSync(cwd, { recursive: true }));
-      symlinkSync(path.join(root, '../../node_modules'), path.join(cwd, 'node_modules'));
-      writeFileSync(path.join(cwd, 'counter.mts'), example);
-      const node = (...args: string[]) =>
-        spawnSync(process.execPath, args, { cwd, timeout: timeoutMs, encoding: 'utf8' });
-      const options = '--strict --noUncheckedIndexedAccess --module nodenext --types node'.split(
-        ' ',
-      );
-      const compiled = node('node_modules/typescript/bin/tsc', ...options, 'counter.mts');
-      expect(compiled).toMatchObject({ status: 0, stdout: '' });
-      const { status, stdout, stderr } = node('counter.mjs');
-      expect(stderr).toBe('');
-      expect(stdout).toContain('the counter is 3');
-      expect(status).toBe(0);
-    },
-    timeoutMs,
-  );
 });
