@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [simulate, faults, sites, operate, endure, boot, packages, old-kernel]
+        part: [simulate, faults, sites, operate, endure, boot, packages, new-programs, old-kernel]
     steps:
       - uses: actions/checkout@v4
         with:

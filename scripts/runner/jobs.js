@@ -1,5 +1,7 @@
 /** @import { Suite } from './parts.js' */
-import { relative } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { gateParts } from './parts.js';
 
 /**
  * @typedef {object} Job The files of a suite that run alone, or its other files.
@@ -22,18 +24,18 @@ const containsAny = (file, words) => words.some((word) => file.includes(word));
  */
 export async function planJobs(parts, root) {
   const testFiles = await findTestFiles(root);
+  /** @type {(file: string) => boolean} */
+  const isWholeInGate = (file) => gateFiles.has(file) && !hasLongTests(join(root, file));
+  const gateFiles = new Set(
+    Object.values(gateParts).flatMap((suites) => suites.flatMap((it) => filesOf(it, testFiles))),
+  );
   /** @type {Job[]} */
   const jobs = [];
   for (const [part, suites] of Object.entries(parts)) {
     for (const suite of suites) {
       if (jobs.some((job) => job.suite === suite)) continue;
-      const { only, except = [], alone = [] } = suite;
-      const found = testFiles
-        .filter(({ project }) => projectsOf(suite).includes(project))
-        .map(({ file }) => file)
-        .filter((file) => only === undefined || containsAny(file, only));
-      assertNoUnusedWord(suite, found);
-      const all = found.filter((file) => !containsAny(file, except));
+      const { alone = [], beyondGate = false } = suite;
+      const all = filesOf(suite, testFiles).filter((file) => !(beyondGate && isWholeInGate(file)));
       for (const isAlone of [true, false]) {
         const files = all.filter((it) => isAlone === (alone === true || containsAny(it, alone)));
         if (files.length > 0) jobs.push({ part, suite, files, isAlone });
@@ -41,6 +43,29 @@ export async function planJobs(parts, root) {
     }
   }
   return jobs;
+}
+
+/**
+ * Whether a test file has tests with the tag `long`, or sizes that depend on the kind of run.
+ * @param {string} path
+ */
+export function hasLongTests(path) {
+  return /tags: \['long'\]|\/size\.ts'/.test(readFileSync(path, 'utf8'));
+}
+
+/**
+ * @param {Suite} suite
+ * @param {{ project: string, file: string }[]} testFiles
+ * @returns {string[]}
+ */
+function filesOf(suite, testFiles) {
+  const { only, except = [] } = suite;
+  const found = testFiles
+    .filter(({ project }) => projectsOf(suite).includes(project))
+    .map(({ file }) => file)
+    .filter((file) => only === undefined || containsAny(file, only));
+  assertNoUnusedWord(suite, found);
+  return found.filter((file) => !containsAny(file, except));
 }
 
 /**

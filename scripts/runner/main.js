@@ -7,6 +7,7 @@ import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { planJobs } from './jobs.js';
 import { gateParts, longParts, suitesNamed } from './parts.js';
+import { unchangedPlatformParts } from './platform-parts.js';
 import { Results } from './results.js';
 import { revisionOf } from './revision.js';
 import { runJobs } from './run.js';
@@ -19,12 +20,13 @@ npm run test:long [PART...]  ${Object.keys(longParts).join(' ')}
 Options, after "--":
   --list     Print the suites of each part. A suite's name also works as PART.
   --fresh    Discard the recorded results. Without it, the long tests resume their run.
-  --nightly  Run the long tests with all repetitions and new seeds.`;
+  --release  Run all long parts. Without it, a platform part runs by its name, or if its inputs have changed.
+  --nightly  As --release, with all repetitions and new seeds.`;
 
 /** @throws {Error} For an unknown option or part. */
 function readArguments() {
   const flag = /** @type {const} */ ({ type: 'boolean', default: false });
-  const afterDashes = { list: flag, fresh: flag, nightly: flag };
+  const afterDashes = { list: flag, fresh: flag, release: flag, nightly: flag };
   // npm turns an option before "--" into a variable. Ignoring it could start a run of hours.
   const takenByNpm = Object.keys(afterDashes).find((it) => process.env[`npm_config_${it}`]);
   if (takenByNpm) throw new Error(`npm did not pass --${takenByNpm} on. Write it after "--".`);
@@ -33,15 +35,18 @@ function readArguments() {
     options: { ...afterDashes, long: flag, help: { ...flag, short: 'h' } },
     allowPositionals: true,
   });
-  const long = values.long || values.nightly;
+  const long = values.long || values.release || values.nightly;
   const offered = long ? longParts : gateParts;
+  const wantsAll = values.release || values.nightly || values.list;
+  const leftOut = long && positionals.length === 0 && !wantsAll ? unchangedPlatformParts(root) : [];
+  const usual = Object.keys(offered).filter((name) => !leftOut.includes(name));
   /** @type {Parts} */
   const parts = {};
-  for (const name of positionals.length > 0 ? positionals : Object.keys(offered)) {
+  for (const name of positionals.length > 0 ? positionals : usual) {
     parts[name] = suitesNamed(name, offered);
     if (parts[name].length === 0) throw new Error(`There is no part "${name}" here.`);
   }
-  return { ...values, long, parts };
+  return { ...values, long, parts, leftOut };
 }
 
 /** @param {Parts} parts */
@@ -56,7 +61,7 @@ function setUp(parts) {
  * @param {ReturnType<typeof readArguments>} options
  * @returns {Promise<boolean>} Whether every file has run and passed.
  */
-async function test({ parts, long, nightly, fresh }) {
+async function test({ parts, long, nightly, fresh, leftOut }) {
   setUp(parts);
   const isGate = !long && Object.keys(parts).every((name) => name in gateParts);
   const environment = {
@@ -92,6 +97,8 @@ async function test({ parts, long, nightly, fresh }) {
   const machine = `${availableParallelism()} cores of ${cpus()[0]?.model}`;
   console.log(`\n${revision.title}: ${Math.round(results.seconds)} s after setup, on ${machine}`);
   console.log(`Results and logs: ${relative(root, directory)}`);
+  if (leftOut.length > 0)
+    console.log(`Not run, because their inputs have not changed: ${leftOut.join(', ')}.`);
   console.log(tableOf(jobs, results).join('\n'));
   const total = tally(jobs, results);
   return total.passed > 0 && total.failures.length === 0 && total.notRun === 0;

@@ -4,6 +4,7 @@
  * @property {string[]} [projects] Of `vitest.config.ts`. Default: the one with the suite's name.
  * @property {string[]} [only] Limits it to the files whose path contains one of these.
  * @property {string[]} [except] Leaves out the files whose path contains one of these.
+ * @property {true} [beyondGate] Leaves out the files of which the gate already runs everything.
  * @property {string[]} [tools] Scripts in `scripts/platforms` that install the programs that it needs.
  * @property {string[]} [platform] The command that starts vitest.
  * @property {string[]} [flags] Of vitest.
@@ -77,7 +78,7 @@ export const gateParts = Object.fromEntries(
 );
 
 /**
- * The longer suites of a part come first, so that both lanes end at about the same time.
+ * The longer suites of a part come first, so that all lanes end at about the same time.
  * @type {Parts}
  */
 export const longParts = {
@@ -100,6 +101,7 @@ export const longParts = {
       name: 'unit',
       projects: [...unitProjects, 'core'],
       except: ['keepalived-meaning', 'test/repository'],
+      beyondGate: true,
       alone: true,
     },
     { name: 'process' },
@@ -116,7 +118,12 @@ export const longParts = {
     { name: 'cluster', only: ['fault-families', 'test/deploy'], alone: true },
     { name: 'verdict', only: ['random-faults'], alone: true },
     { name: 'layouts', alone: ['fast', 'links'] },
-    { name: 'kernel', projects: kernelProjects, alone: ['arrival-budget', 'held-traffic'] },
+    {
+      name: 'kernel',
+      projects: kernelProjects,
+      beyondGate: true,
+      alone: ['arrival-budget', 'held-traffic'],
+    },
   ],
   sites: [
     { name: 'catalogue', projects: ['sites'] },
@@ -128,23 +135,8 @@ export const longParts = {
     { name: 'routed', tools: ['routing-daemons'], alone: ['ecmp', 'drill'] },
     { name: 'parity' },
     { name: 'front-ends', tools: ['front-ends'], platform: fromDebian13('suricata') },
-    { name: 'nft-versions', platform: fromDebian13('nftables') },
     { name: 'shared', tools: ['site-tools'], alone: ['settings'] },
     { name: 'rules', tools: ['site-tools'] },
-    {
-      name: 'rules-new-nft',
-      projects: ['rules'],
-      only: [
-        'rules/sequences',
-        'rules/kernel-as-it-was',
-        'rules/run-time-elements',
-        'rules/checks',
-        'rules/drift',
-        'rules/other-programs',
-      ],
-      tools: ['site-tools'],
-      platform: fromDebian13('nftables'),
-    },
   ],
   operate: [
     { name: 'setup', alone: ['planned-work'] },
@@ -176,10 +168,27 @@ export const longParts = {
       platform: onDebian13,
       hasPriority: true,
     },
+    { name: 'package', alone: true },
+  ],
+  'new-programs': [
+    {
+      name: 'rules-new-nft',
+      projects: ['rules'],
+      only: [
+        'rules/sequences',
+        'rules/kernel-as-it-was',
+        'rules/run-time-elements',
+        'rules/checks',
+        'rules/drift',
+        'rules/other-programs',
+      ],
+      tools: ['site-tools'],
+      platform: fromDebian13('nftables'),
+    },
+    { name: 'nft-versions', platform: fromDebian13('nftables') },
     { name: 'debian-13', ...routingFiles, platform: fromDebian13('frr,bird2') },
     { name: 'bird-3', ...routingFiles, platform: fromDebian13('bird3') },
     { name: 'new-keepalived', platform: fromDebian13('keepalived') },
-    { name: 'package', alone: true },
     { name: 'node-22', ...testCase, platform: ['scripts/platforms/node.sh', '22'], alone: true },
     { name: 'node-24', ...testCase, platform: ['scripts/platforms/packaged-node.sh'], alone: true },
   ],
@@ -225,6 +234,50 @@ export const longParts = {
       only: ['saved-ruleset'],
       platform: [...fromDebian13('nftables'), ...onOldKernel],
     },
+  ],
+};
+
+/**
+ * The parts that repeat tests on another platform, and the paths that can change their results.
+ * A run without names has such a part only for a release, or when one of its paths has changed.
+ * @type {Record<string, string[]>}
+ */
+export const platformInputs = {
+  boot: [
+    'deploy/systemd',
+    'deploy/packages',
+    'packages/daemon/src/offline',
+    'packages/daemon/src/runtime',
+    'packages/lab/test/walk',
+  ],
+  packages: [
+    'deploy',
+    'README.md',
+    'docs/install.md',
+    'docs/tutorial.md',
+    'package-lock.json',
+    'packages/lab/test/walk',
+    'packages/raft-ts/README.md',
+    'test/install',
+    'test/package',
+  ],
+  'new-programs': [
+    'deploy/routing',
+    'packages/daemon/src/managed-rules',
+    'packages/daemon/src/rules',
+    'packages/keepalived/src',
+    'packages/lab/test/platform',
+    'package-lock.json',
+    'scripts/platforms',
+  ],
+  'old-kernel': [
+    'packages/daemon/src/host',
+    'packages/daemon/src/kernel',
+    'packages/daemon/src/sets',
+    'packages/daemon/src/steering',
+    'packages/lab/test/platform',
+    'packages/netlink',
+    'scripts/platforms',
   ],
 };
 

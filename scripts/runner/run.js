@@ -21,8 +21,8 @@ import { RESULT_MARK } from './reporter.js';
 const VITEST = join(import.meta.dirname, '../../node_modules/vitest/vitest.mjs');
 const REPORTER = join(import.meta.dirname, 'reporter.js');
 const ON_IDLE_CORES = join(import.meta.dirname, 'idle-cores.sh');
-/** A lab mostly waits for timers, so two fit on two cores. */
-const LANES = 2;
+/** A lab mostly waits for timers, so three fit on two cores. */
+const LANES = 3;
 
 /**
  * Runs the files that have no result yet. A failed file has one, so it never runs twice.

@@ -13,7 +13,7 @@ const runs = Number(
   process.env.RAFTWALL_VERDICT_RUNS ?? breakages.length * bySize({ long: 1, nightly: 2 }),
 );
 const results = [];
-vi.setConfig({ maxConcurrency: 2 });
+vi.setConfig({ maxConcurrency: 3 });
 
 async function run(cluster: Cluster, seed: number, { name, place, inject }) {
   const random = mulberry32(seed);

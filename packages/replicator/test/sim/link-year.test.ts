@@ -1,16 +1,18 @@
 import { expect, it } from 'vitest';
+import { bySize } from '../../../raft-ts/test/size.ts';
 import { LinkSite } from '../../sim/paths/link-site.ts';
 import { runWeather } from '../../sim/paths/link-weather.ts';
 
 const dayMs = 86_400_000;
 const long = { tags: ['long'], timeout: 3_600_000 };
-/** Together they run for 365 days. */
+/** Each night, the sites together run for 365 days. */
+const share = bySize({ long: 0.2, nightly: 1 });
 const sites = [
   { name: 'a gateway', days: 165, links: [{ gateways: 1 }] },
   { name: 'three hosts', days: 100, links: [{ hosts: 3 }] },
   { name: 'a gateway and only a VIP', days: 80, links: [{ gateways: 1, hasOnlyVip: true }] },
   { name: 'three firewalls', days: 20, firewalls: 3, links: [{ gateways: 2, hosts: 2 }] },
-];
+].map((site) => ({ ...site, days: Math.round(site.days * share) }));
 
 it.each(sites)('$name: nothing fails in $days days of weather for all', long, async (plan) => {
   for (let seed = 1; seed <= plan.days; seed += 1) {

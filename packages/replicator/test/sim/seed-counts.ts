@@ -1,4 +1,4 @@
-/** The seeds of each kind of site in the long test. The other sizes have the same proportions. */
+/** The seeds of each kind of site in a search of 5,000. Searches of other sizes have the same proportions. */
 export const seedCounts: Readonly<Record<string, number>> = {
   async: 1_650,
   'async-pair': 200,

@@ -9,7 +9,9 @@ import { missingScenarios, verdictChecks } from './scenarios.ts';
 import { search } from './search.ts';
 import { moveSeeds, pathSeeds, seedCounts, verdictSeeds } from './seed-counts.ts';
 
-const totals = { gate: 100, long: 5_000, nightly: 55_000 };
+const totals = { gate: 100, long: 1_000, nightly: 55_000 };
+/** The sum of `seedCounts`. */
+const fullTotal = 5_000;
 const newSeeds = process.env['RAFTWALL_NEW_SEEDS'];
 const total = Number(newSeeds ?? totals[testSize]);
 const firstSeed = firstSeedOf(
@@ -18,12 +20,12 @@ const firstSeed = firstSeedOf(
 );
 const allSites = emptyTally();
 
-/** A short search goes on until every scenario has occurred, but not beyond the size of the long test. */
-async function searchScenarios(site: string, longCount: number): Promise<SwarmTally> {
-  const count = Math.ceil((longCount * total) / totals.long);
+/** A short search goes on until every scenario has occurred, but not beyond `fullCount` seeds. */
+async function searchScenarios(site: string, fullCount: number): Promise<SwarmTally> {
+  const count = Math.ceil((fullCount * total) / fullTotal);
   const tally = await search(site, firstSeed, count);
   expect(tally.seeds + tally.failures.length).toBe(count);
-  for (let done = count; done < longCount && missingScenarios(site, tally).length > 0; done += 4)
+  for (let done = count; done < fullCount && missingScenarios(site, tally).length > 0; done += 4)
     addTally(tally, await search(site, firstSeed + done, 4));
   return tally;
 }
@@ -31,8 +33,8 @@ async function searchScenarios(site: string, longCount: number): Promise<SwarmTa
 it.each(Object.entries(seedCounts))(
   'no invariant breaks, and every scenario occurs: %s',
   { timeout: 900_000 + 300 * total },
-  async (site, longCount) => {
-    const tally = await searchScenarios(site, longCount);
+  async (site, fullCount) => {
+    const tally = await searchScenarios(site, fullCount);
     addTally(allSites, tally);
     console.log(`${site}: ${tally.seeds} seeds are clean`);
     const hint = `npm run simulate:cluster -- --site ${site} --seed N replays a seed`;
@@ -55,7 +57,7 @@ it('the verdict is true, and each of its checks applies', {
   console.log(`verdict: ${tally.seeds} seeds are clean, with ${describeCoverage(tally)}`);
   expect(saveTraces('verdict', tally.failures)).toEqual([]);
   expect(missingScenarios('verdict', tally)).toEqual([]);
-  if (tally.seeds < verdictSeeds) return;
+  if (testSize === 'gate') return;
   for (const check of verdictChecks)
     expect(tally.seedsWith[check], check).toBeGreaterThanOrEqual(tally.seeds / 3);
 });
@@ -88,7 +90,7 @@ it('the seeds are divided among all kinds of site', () => {
   expect([...Object.keys(seedCounts), 'verdict', 'paths', 'moves'].sort()).toEqual(
     Object.keys(siteKinds).sort(),
   );
-  expect(Object.values(seedCounts).reduce((sum, count) => sum + count)).toBe(totals.long);
+  expect(Object.values(seedCounts).reduce((sum, count) => sum + count)).toBe(fullTotal);
 });
 
 it('an exemption whose share has grown is named', () => {
