@@ -6,6 +6,7 @@ import {
   silentReport,
 } from '../../../admin-api/test/fixtures/fake-node.ts';
 import { plannedStatus } from '../../../admin-api/test/fixtures/planned-status.ts';
+import { surveyChecks } from '../../src/doctor/member-checks.ts';
 import { membersText, statusText } from '../../src/output/status-text.ts';
 import { verifyText } from '../../src/output/verify-text.ts';
 import { reportText } from '../../src/trial/report-text.ts';
@@ -112,6 +113,23 @@ it('verify does not call members unequal because one is dead', () => {
   const nodes = [{ ...silentReport, answered: true }, dead];
   expect(verifyText({ equal: false, reference: 'fw1', rangesCompared: 0, nodes })).toContain(
     '\nincomplete: fw3 did not answer (connection refused). The members that answered are equal.\n',
+  );
+});
+
+it('during an upgrade, verify and doctor skip a member of the other release, and say so', () => {
+  const old = { ...silentReport, node: 'fw2', skippedVersion: '0.6.0' };
+  const nodes = [{ ...silentReport, answered: true }, old];
+  expect(verifyText({ equal: true, reference: 'fw1', rangesCompared: 0, nodes })).toContain(
+    '\nequal; fw2 was skipped, because it runs 0.6.0\n',
+  );
+
+  const members = [{ id: 'fw2', reachable: true, version: '0.6.0' }];
+  const silent = { node: 'fw2', answered: false, wallClockMs: 0, facts: {} };
+  expect(surveyChecks({ nodes: [silent] }, sampleStatus({ members }))).toContainEqual(
+    expect.objectContaining({
+      severity: 'skipped',
+      found: 'fw2 was not asked for its settings, because it runs 0.6.0',
+    }),
   );
 });
 

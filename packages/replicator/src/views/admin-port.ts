@@ -83,7 +83,6 @@ export type SetVerification = NonNullable<VerifyReport['sets']>[number];
 
 /** How every member is set up (rule K15). */
 export type SurveyReport = ViewOf<typeof SurveySchema>;
-export type SurveyNodeReport = SurveyReport['nodes'][number];
 
 /** What a failover drill is to do. */
 export interface DrillRequest {
