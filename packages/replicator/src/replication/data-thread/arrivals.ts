@@ -23,22 +23,25 @@ import { establish } from './planner/plan-record.ts';
 
 /** An entry that a firewall has under a held packet's tuple. */
 interface Sighting {
-  /** null if any firewall may have seen the SYN. */
+  /** The firewall that has the entry. null if the flow was derived from a closing entry, so that any firewall may have seen the SYN. */
   readonly node: string | null;
   readonly isInSync: boolean;
   readonly flow: FlowRecord;
-  /** The firewall that saw the SYN may not get the claim. Then no kernel reports the end of the handshake. */
+  /** Some firewall has not answered, so the one that saw the SYN may not get the claim. No kernel would then report the end of the handshake. */
   readonly isUnwatched?: boolean;
-  /** Only a firewall that has missed the end of the close ignores a SYN. */
+  /**
+   * The entry is closing, but not yet in TIME_WAIT or CLOSE. Only a kernel in that state, which has missed the end of the close, ignores a
+   * SYN.
+   */
   readonly isHalfClosed?: boolean;
 }
 
-/** A flow for held packets, and the firewall that it is from. */
+/** The flow that was chosen for a tuple's held packets, and the firewall that it is from. */
 interface Choice extends Sighting {
   readonly held: Held;
 }
 
-/** @returns false to be called again after the next answer */
+/** Decides about a tuple's held packets from the entries that are known so far. @returns false to be called again after the next answer */
 type Decide = (
   held: Held,
   seen: readonly Sighting[],
@@ -48,9 +51,9 @@ type Decide = (
 
 type WriteCopies = (copies: Uint8Array, done: () => void) => void;
 
-/** The packet that follows sets the protocol's own timeout. */
+/** The timeout of an entry that is created for a held packet. When that packet passes, it sets the protocol's own timeout. */
 const timeoutSeconds = 30;
-/** A SYN-ACK is dropped without its flow, and TCP takes a second to repeat it. */
+/** A SYN-ACK may be held this long. If it passes before the kernel has its flow, it is dropped, and TCP takes a second to repeat it. */
 const handshakeMs = 1_000;
 
 /**
@@ -84,7 +87,7 @@ export class Arrivals {
       (added) => {
         const hasClashed = ({ name }: Held): boolean => this.#context.clashed.has(name);
         gate.drop(added.filter(hasClashed));
-        // A UDP packet may begin a flow.
+        // A UDP packet may be no reply at all, but the first packet of a flow. So it waits only for the ordinary deadline.
         gate.limit(
           added.filter(({ key }) => key.protocol === Protocol.udp),
           this.#context.deadlineMs,
@@ -117,7 +120,10 @@ export class Arrivals {
     );
   }
 
-  /** An RST or an ICMP error for an unreplied flow gets a copy of it for one second. No other kernel changes. */
+  /**
+   * Holds an RST or an ICMP error. If it answers an unreplied flow that only other firewalls have, this kernel gets a copy of that flow for
+   * one second, so that the packet passes. No other kernel changes.
+   */
   holdRefusals(queue: ReplyQueue): void {
     const { ports, options } = this.#context;
     const gate = new PacketGate(queue, ports.clock, () => {});
@@ -140,7 +146,10 @@ export class Arrivals {
     );
   }
 
-  /** A bare ACK counts as the first reply to a SYN that another firewall has passed. It never fetches or reopens any other flow. */
+  /**
+   * Holds a bare ACK, with which a server answers a SYN if it still has the tuple's earlier connection. The ACK counts as the first reply
+   * if another firewall has passed that SYN. It never fetches or reopens any other flow.
+   */
   holdChallenges(queue: ArrivalQueue): void {
     const { ports, options } = this.#context;
     const gate = new PacketGate(queue, ports.clock, () => {});
@@ -167,8 +176,8 @@ export class Arrivals {
   }
 
   /**
-   * A SYN-ACK for an established connection is of the tuple's next one if the close passed a firewall that has not reported it. No kernel
-   * shows that, so the entries get a new generation, which that close does not end.
+   * Whether a held SYN-ACK for an established flow may be of the tuple's next connection. That happens if the close passed a firewall that
+   * has not reported it yet. No kernel shows the difference, so the flow gets a new generation, which the late close does not end.
    */
   #mayReopen(packet: FlowKeyFields, flow: FlowFields): boolean {
     if (!isOpenTcp(flow) || sameKey(flow, packet)) return false;
@@ -214,7 +223,11 @@ export class Arrivals {
     }
   }
 
-  /** The client's ACK is invalid in SYN_SENT, so the reply waits for the firewall that saw the SYN. With SNAT it waits for all. */
+  /**
+   * Sends each flow to all firewalls as a claim: a record in the state after the reply, with a new generation. The reply waits until the
+   * firewall that saw the SYN has it, because the client's ACK is invalid in SYN_SENT. With SNAT it waits for all firewalls, which may have
+   * given out the same port.
+   */
   #claim(gate: PacketGate, claims: readonly Choice[]): void {
     if (claims.length === 0) return;
     const { generations, records, options, feed, deadlineMs } = this.#context;
@@ -225,7 +238,7 @@ export class Arrivals {
       if (isUnwatched && (isHalfClosed || known !== undefined)) establish(replied);
       this.#writer.add(replied, generations.next(known?.generation));
       if (node !== options.node) feed.counts.asymmetricFetched += 1;
-      // The reply will cause no event.
+      // The claim marks the entry as replied, so the reply itself will cause no event. The main thread gets this one instead.
       feed.add(DataEvent.update, replied, withheld);
     }
     this.#peers.request(
@@ -237,7 +250,7 @@ export class Arrivals {
         awaited.delete(from);
         for (const [at, { held, node, flow }] of claims.entries()) {
           if (answer?.body[at] === WriteResult.clashed) this.#block(gate, held);
-          // This kernel would deliver it to another client.
+          // Another flow has the reply tuple in this kernel, which would deliver the packet to the wrong client.
           else if (from === options.node && answer?.body[at] === WriteResult.replyInUse)
             gate.drop([held]);
           else if (awaited.has(node ?? '') || awaited.has(options.node)) continue;
@@ -249,7 +262,7 @@ export class Arrivals {
     );
   }
 
-  /** Fills a gap in this kernel. The log brings the flow if it lasts. */
+  /** Creates short-lived copies of the flows in this kernel only, and then releases their packets. If a flow lasts, the log brings it too. */
   #copy(gate: PacketGate, copies: readonly Choice[], seconds: number): void {
     if (copies.length === 0) return;
     for (const { flow } of copies) this.#writer.add(withTimeout(flow, seconds), Reason.copy);
@@ -265,7 +278,10 @@ export class Arrivals {
   }
 }
 
-/** Only the firewall that has begun a flow is sure to have the tuple's newest use. The others count when all have answered. */
+/**
+ * Chooses the flow that a held packet belongs to. An unreplied entry that packets have made is taken at once, because only its firewall is
+ * sure to have the tuple's newest connection. Other entries count only when all firewalls have answered.
+ */
 function choose(
   packet: FlowKeyFields,
   seen: readonly Sighting[],
@@ -276,7 +292,8 @@ function choose(
   if (begun !== undefined || !isComplete) return begun;
   const open = seen.filter(({ flow }) => !isClosingTcp(flow));
   const unreplied = open.find(({ flow }) => !isReplied(flow));
-  // Until TIME_WAIT a kernel ignores a SYN, and restarts the entry only if it sees the SYN-ACK too.
+  // A kernel ignores a SYN for a closing entry that has not reached TIME_WAIT, and restarts the entry only if it sees the SYN-ACK too. So a
+  // closing entry may be the only trace of a new handshake.
   const closing = seen.find(({ flow }) => isClosingTcp(flow) && !sameKey(flow, packet));
   if (unreplied || !closing || open.some(({ flow }) => !sameKey(flow, closing.flow)))
     return unreplied ?? open[0];
@@ -284,7 +301,10 @@ function choose(
   return { ...closing, node: null, flow, isUnwatched, isHalfClosed: !isClosedTcp(closing.flow) };
 }
 
-/** A firewall that lacks flows may give out the port of an open one. If it lacks none, the open one has just expired. */
+/**
+ * Whether this kernel has an open flow with the chosen flow's NAT port. A firewall that is not in sync may give out such a port. If the
+ * firewall is in sync, the local flow has just expired there, and is no rival.
+ */
 function hasLiveRival({ flow, isInSync }: Sighting, local: FlowFields | undefined): boolean {
   return !isInSync && local !== undefined && !isClosingTcp(local) && !sameKey(local, flow);
 }

@@ -14,10 +14,10 @@ import { RecordReader, RecordWriter } from './messages/record-list.ts';
 
 export type DataNews = Exclude<FromDataThread, { kind: 'done' }>;
 
-/** The data thread serves the other firewalls between two requests. */
+/** A long look-up is split into requests of this size, so that the data thread can serve the other firewalls in between. */
 const lookupsPerRequest = 250;
 
-/** Runs the data thread's loop in the node's own thread. */
+/** Runs the data thread's loop in the caller's thread, without a worker. */
 export function localChannel(ports: Omit<DataPorts, 'post'>): DataChannel {
   let listener = (_: FromDataThread): void => {};
   const loop = new DataLoop({ ...ports, post: (message) => listener(message) });
@@ -29,13 +29,13 @@ export function localChannel(ports: Omit<DataPorts, 'post'>): DataChannel {
   };
 }
 
-/** The node's side of its data thread. Requests and commits reach it in order. */
+/** The main thread's side of the data thread. Requests and commits reach the data thread in the order in which they are posted. */
 export class DataThreadClient {
   readonly #channel: DataChannel;
   readonly #waiting = new Map<number, (result: DataResult | Error) => void>();
   readonly #keys = new RecordWriter();
   readonly #reader = new RecordReader();
-  /** Those from before the start; null after it. */
+  /** The messages that wait for `start`, which sends them; null afterwards. */
   #early: ToDataThread[] | null = [];
   #lastId = 0;
   #events = 0;
@@ -63,35 +63,40 @@ export class DataThreadClient {
     else if (message.kind !== 'commit' && message.kind !== 'restored') this.#early.push(message);
   }
 
-  /** Has the planner decide about a page of flows, and empties it. @returns a `WriteResult` or a negative errno for each */
+  /** Has the planner decide about a page of flows, and empties the page. @returns a `WriteResult` or a negative errno for each flow */
   write(page: RecordWriter, outageSeconds: number | null = null): Promise<Int32Array> {
     const records = page.take();
     return this.#request({ kind: 'write', records, outageSeconds }) as Promise<Int32Array>;
   }
 
-  /** Resolves when the commits so far have reached the pending records, and those the kernel. */
+  /** Resolves when the commits so far are merged into the pending records, and the records are written to the kernel. */
   async written(): Promise<void> {
     await this.write(this.#keys);
   }
 
-  /** @param event `DataEvent.expected` or `unexpected`. @returns their errnos */
+  /**
+   * Creates or deletes expectations in the kernel.
+   *
+   * @param event `DataEvent.expected` or `unexpected`
+   * @returns an errno for each expectation
+   */
   expect(event: number, expectations: readonly ExpectationFields[]): Promise<Int32Array> {
     for (const it of expectations) this.#keys.addExpectation(it, event);
     return this.#request({ kind: 'expect', records: this.#keys.take() }) as Promise<Int32Array>;
   }
 
-  /** Resolves when capture has the events of those flows that are still open. */
+  /** Starts to replicate flows in the mode `delayed` whose delay is over. Resolves when capture has the events of those that are still open. */
   openDelayed(keys: readonly FlowFields[]): Promise<unknown> {
     for (const key of keys) this.#keys.add(key);
     return this.#request({ kind: 'open', records: this.#keys.take() });
   }
 
-  /** While it is on, `ahead` events name the entries that are ahead of the log. */
+  /** A resync turns this on. The data thread then sends an `ahead` event for each entry that has changes which the log lacks. */
   watch(isOn: boolean): void {
     this.post({ kind: 'watch', isOn });
   }
 
-  /** The kernel as the node's parts use it: the table is read directly, and all else goes through the data thread. */
+  /** The kernel as the main thread uses it. Dumps and counters are read directly, and look-ups and orders go through the data thread. */
   kernelOver(table: KernelTable): KernelView {
     return {
       hurry: () => this.post({ kind: 'hurry' }),
@@ -115,7 +120,7 @@ export class DataThreadClient {
   async #lookUp(flows: readonly FlowFields[], by: LookupBy, found: OnFound): Promise<void> {
     for (let start = 0; start < flows.length; start += lookupsPerRequest) {
       for (const flow of flows.slice(start, start + lookupsPerRequest)) this.#keys.add(flow);
-      // The entries are read before the events that follow them.
+      // `found` runs as soon as the answer arrives and not after the `await`, so that it sees the entries before any later event.
       await this.#request({ kind: 'lookup', by, records: this.#keys.take() }, (entries) => {
         const reader = this.#reader.reset(entries as Uint8Array);
         while (reader.next()) found(start + reader.tag, reader.flow, reader.value === 1);

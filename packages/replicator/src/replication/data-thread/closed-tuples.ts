@@ -1,11 +1,12 @@
 const places = 1 << 16;
 
 /**
- * When packets last closed a TCP connection in this kernel, by the hash of its key. A firewall that has missed the close may offer
- * the connection after its record and its row are gone. A newer close overwrites an older one that has the same place.
+ * Remembers when packets last closed a TCP connection in this kernel, by the hash of its key. A firewall that has missed the close may
+ * still send the connection as open after its record and its row are gone, and the planner must not create it again. A newer close
+ * overwrites an older one in the same slot.
  */
 export class ClosedTuples {
-  /** For each place: the hash, and the time. */
+  /** Two numbers for each slot: the key's hash, and the time of the close. */
   readonly #numbers = new Float64Array(2 * places);
 
   note(hash: number, atMs: number): void {

@@ -13,7 +13,8 @@
  *   delete           logged                             The record is removed. A standby keeps a UDP flow that its packets still use.
  *
  * The class also remembers, by the hash of the key, the index of the last operation and the generation of the last create. With that,
- * `PeerRecords` recognizes a record that another firewall sent before it had seen a commit. Keys that share a bucket only cause a repeat.
+ * `PeerRecords` recognizes a record that another firewall sent before it had seen a commit. If two keys share a bucket, a valid record
+ * may be refused, and its sender repeats it.
  *
  * Invariants:
  * - Commits arrive in the order of the log, and `context.index` is the last one that the records reflect.
@@ -42,19 +43,22 @@ import { WriteResult } from './messages/peer-message.ts';
 import { hasStatusOf, isRevised, phaseOf } from './records/merge.ts';
 import type { Pending } from './records/pending.ts';
 
-/** Each has the last entry with an operation, and the whole hash and the generation of the last create. */
+/**
+ * The layout of a bucket: the log index of the last operation on one of its keys, and the full key hash and the generation of the last
+ * create. `bucketNumbers` is its length.
+ */
 const [changedAt, createdHash, created, bucketNumbers] = [0, 1, 2, 3];
-/** A covered record waits so long for the end of its handshake, or for the node's write of its row. */
+/** A covered record is kept this long, for the end of its handshake or for the main thread's write of its row. */
 const lingerMs = 2_000;
 
 export class Commits {
   readonly #context: DataContext;
   readonly #reader = new OperationReader();
   readonly #key = new FlowKeyProbe();
-  /** By the hash of the key. One array makes it one cache miss. */
+  /** The buckets, by the hash of the key. All numbers are in one array, so that reading a bucket costs one cache miss. */
   readonly #buckets: Float64Array;
   readonly #mask: number;
-  /** The operations up to this entry are not known. */
+  /** The operations up to this log index are not known here, because they came before the start or in a snapshot. */
   #firstIndex = 0;
   #newestGeneration = 0;
 
@@ -70,7 +74,7 @@ export class Commits {
     return index >= this.#firstIndex && index >= this.#buckets[this.#bucketOf(key) + changedAt]!;
   }
 
-  /** Whether the connection began after all that the log has. */
+  /** Whether the connection began after every connection whose commit this thread has seen. */
   isNewest(generation: number): boolean {
     return generation > this.#newestGeneration;
   }
@@ -83,7 +87,10 @@ export class Commits {
     );
   }
 
-  /** The node starts, or has got a snapshot. The active node decides about the connections that may be nowhere else. A resync finds the rest. */
+  /**
+   * Call it at the start and after a snapshot, when the commits up to `index` are not known. It keeps only the records of open, unlogged
+   * connections that may be in no other kernel, and reports them to the active node again. A resync finds the other flows.
+   */
   restart(index: number): void {
     const { records } = this.#context;
     this.#firstIndex = this.#context.index = index;
@@ -127,7 +134,10 @@ export class Commits {
     return bucketNumbers * (hash & this.#mask);
   }
 
-  /** No row follows for these connections. So an entry that no record closes is treated like that of a deleted row. */
+  /**
+   * Applies the batch's list of connections that closed before their commit. They get no rows. So if no record closes the entry of such a
+   * connection, the main thread gets an `ended` event, and treats the entry like that of a deleted row.
+   */
   #applyClosed(creates: Uint8Array, notes: BatchNotes, resynced: ReadonlySet<Pending>): void {
     const { records, feed, index, nowMs } = this.#context;
     for (const reader = this.#reader.reset(creates); reader.next(); ) {
@@ -148,13 +158,17 @@ export class Commits {
 
   #noteCreate(key: FlowKeyProbe, generation: number, flow: FlowFields): void {
     this.#newestGeneration = Math.max(this.#newestGeneration, generation);
-    // It may be a stray entry of an older flow that is still pending elsewhere.
+    // An unreplied flow may be a stray entry (`isStray`) of an older flow that is still pending on another firewall. If its generation were
+    // remembered, `hasLogged` would refuse that older flow.
     if (flow.protocol !== Protocol.tcp && !isReplied(flow)) return;
     this.#buckets[this.#bucketOf(key) + createdHash] = key.hash;
     this.#buckets[this.#bucketOf(key) + created] = generation;
   }
 
-  /** An expiry is no close. If packets have used the flow here since, the active node gets it again. */
+  /**
+   * The log has deleted the record's connection. For a protocol other than TCP, that may only be an expiry on the active node. So if
+   * packets have used the flow here since, it is reported to the active node again.
+   */
   #onDelete(record: Pending, isRevoked: boolean): void {
     const isUsed =
       !isRevoked &&
@@ -169,7 +183,8 @@ export class Commits {
   /** @param generation 0 if a resync has found the flow, or a release before 0.3.0 has logged it */
   #onCreate(known: Pending, flow: FlowFields, generation: number): void {
     const { records, generations } = this.#context;
-    // A replayed create is older than any event of this run.
+    // After a start, the log's older creates are applied again. Such a create is of the same connection as a record that this kernel's
+    // events have made since, if their NAT is the same.
     const isReplayed =
       known.generation === 0 &&
       known.isLocal &&
@@ -205,7 +220,8 @@ export class Commits {
     const { records, nowMs } = this.#context;
     invariant(known.isLogged, 'a commit is merged only into the record of its own connection');
     const { mode, epoch, forwards } = this.#context.role(known.group);
-    // Only the tuple's next connection reopens what the log, or the active node of an earlier epoch, has closed.
+    // If the log, or the active node of an earlier epoch, has closed this connection, an open flow in a commit must be the tuple's next
+    // connection. The record of the closed one is then removed.
     const isEarlier = known.source === 'active' && known.reportedIn > 0 && known.reportedIn < epoch;
     const phase = isEarlier && !known.isLocal ? known.phase : known.loggedPhase;
     if (phase > TcpState.established && isOpenTcp(flow)) {
@@ -215,7 +231,7 @@ export class Commits {
     known.loggedPhase = Math.max(known.loggedPhase, phaseOf(flow));
     this.#checkCovered(known, flow);
     if (mode !== 'active') {
-      // A commit has another mark than the record. If the active node had the record by then, the commit's mark is the later one.
+      // The commit may have another mark than the record. If the active node already had the record, the commit's mark is the later one.
       const isNewer = known.loggedRevision === known.revision || known.reportedIn === epoch;
       const merged = records.merge(known, {
         flow,
@@ -227,10 +243,10 @@ export class Commits {
         return;
       }
       if (isNewer) known.loggedRevision = known.revision;
-      // A FIN from each end makes more than either version had.
+      // The commit and the record may each have the FIN of one end. The merged record is then closed, which the log does not know yet.
       if (merged === 'advanced' && known.phase > known.loggedPhase) known.noteChange(nowMs, 0);
       else this.#checkCovered(known, flow);
-      // An entry that packets have used needs its extended timeout again.
+      // A packet replaces a standby's extended timeout by the protocol's own. So an entry that packets have used is written again.
       const isUsed = known.isLocal && !(forwards && known.phase === TcpState.lastAck);
       const isDue = merged === 'advanced' || (isUsed && known.isCovered);
       if (isDue && known.entry === 'present') records.unwritten.add(known);

@@ -38,7 +38,7 @@ export interface DataPorts {
   readonly arrivalQueue?: ArrivalQueue | null;
   readonly refusalQueue?: ReplyQueue | null;
   readonly challengeQueue?: ArrivalQueue | null;
-  /** @returns false if there is no link; the message then goes through the node */
+  /** @returns false if this thread has no link to that firewall. The main thread then sends the message. */
   readonly sendToPeer?: (to: string, bytes: Uint8Array) => boolean;
   readonly post: (message: FromDataThread) => void;
 }
@@ -50,7 +50,7 @@ const clashedMs = 5_000;
 /** The state that the parts of the data thread share. */
 export class DataContext {
   readonly options: ReplicatorOptions;
-  /** Without the means to write, which only `FlowBatch` has. */
+  /** `kernel` lacks the methods that write, so that only `FlowBatch` can change an entry. */
   readonly ports: Omit<DataPorts, 'kernel'> & {
     readonly kernel: Omit<DataPorts['kernel'], 'newBatch' | 'execute'>;
   };
@@ -63,20 +63,23 @@ export class DataContext {
   readonly records: PendingRecords;
   readonly newEntries: NewEntries;
   readonly closedTuples = new ClosedTuples();
-  /** The reply tuples that two flows have just had. The server may still answer both, so their packets are dropped. */
+  /**
+   * Reply tuples that two flows have just shared, because two firewalls gave out the same NAT port. The server may still answer both flows,
+   * so held packets with these tuples are dropped.
+   */
   readonly clashed: WaitingList<null>;
   deadlineMs: number;
   settings: DataSettings;
-  /** The last log entry that the pending records reflect. */
+  /** The index of the last log entry that has been merged into the pending records. */
   index = 0;
-  /** The event socket overruns. */
+  /** True from an overrun of the kernel's event socket until events are no longer being lost. */
   isLosingEvents = false;
-  /** Read once for each batch of work. */
+  /** The cached time. The clock is read once for each batch of work, and not for each event. */
   nowMs: number;
   readonly selectors: GroupSelectors;
-  /** By group. */
+  /** For each traffic group: when this thread learned of the present tenure (`GroupSettings.hasTenure`). */
   readonly #tenureSinceMs: number[] = [];
-  /** A copy of the node's `RevokedKeys`. */
+  /** A copy of the main thread's `RevokedKeys`: the keys of flows that an operator or a program has deleted on this MASTER. */
   readonly #revoked = new Set<string>();
 
   constructor(options: ReplicatorOptions, ports: DataPorts, setup: DataSetup) {
@@ -147,7 +150,10 @@ export class DataContext {
     return this.settings.groups[group]!;
   }
 
-  /** Finds the replicated flows that have these keys. The kernel sends DESTROY a moment before it removes an entry, so a dying one is gone. */
+  /**
+   * Looks up the replicated flows that have these keys. An entry with the status DYING counts as gone, because the kernel sends the DESTROY
+   * event a moment before it removes the entry.
+   */
   lookUp(keys: readonly FlowFields[], onFound: OnEntry): Promise<void> {
     return this.ports.kernel.lookup(keys, 'original', (at, entry) => {
       const group = entry.status & ConntrackStatus.dying ? -1 : this.groupOf(entry);
@@ -175,7 +181,7 @@ export class DataContext {
     }));
   }
 
-  /** For how long this daemon has had the group's present tenure. */
+  /** For how long this daemon has known of the group's present tenure (`GroupSettings.hasTenure`); 0 outside a tenure. */
   tenureMs(group: number): number {
     return this.role(group).hasTenure ? this.nowMs - this.#tenureSinceMs[group]! : 0;
   }
@@ -187,7 +193,10 @@ export class DataContext {
     }
   }
 
-  /** Whether another firewall's record with this key can only be of a connection that was deleted here. */
+  /**
+   * Whether an operator or a program has deleted the connection with this key here, and no packets pass another firewall. A record from
+   * another firewall can then only be of the deleted connection.
+   */
   isRevoked(key: FlowKeyProbe, group: number): boolean {
     if (this.#revoked.size === 0 || !this.role(group).isOnlyForwarder) return false;
     return this.#revoked.has(key.text());
@@ -197,13 +206,16 @@ export class DataContext {
     return this.role(group).mode === 'active';
   }
 
-  /** Whether no other kernel sees this one's connections, and the log will bring it their closes. */
+  /**
+   * Whether the other firewalls can learn of this kernel's closes from the log. That is so if this node commits them itself, or if steering
+   * keeps each connection's packets on one firewall and an active node can commit them.
+   */
   leavesToLog(group: number): boolean {
     const { hasQuorum, isSteered } = this.settings;
     return this.logs(group) || (hasQuorum && isSteered && this.role(group).active !== null);
   }
 
-  /** Whether this kernel's events are about to be committed. */
+  /** Whether this kernel's events go into the log now: this is the group's active node, and it has a quorum. */
   logs(group: number): boolean {
     return this.settings.hasQuorum && this.isActive(group);
   }

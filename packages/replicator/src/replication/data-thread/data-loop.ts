@@ -19,12 +19,12 @@ export { RecordReader, RecordWriter } from './messages/record-list.ts';
 export { Reason } from './planner/plan-facts.ts';
 export type { DataPorts, ToDataThread };
 
-/** The traffic is about to move, and its last events must be in the log first. */
+/** For how long events are passed on at once after a `hurry`. The traffic is about to move, and its last events must be in the log first. */
 const hurryMs = 5_000;
 
 /**
- * The way of a flow from kernel to kernel (docs/internals/data-thread.md). It shares no memory with its node and does no I/O of its own, so
- * it can run in another thread.
+ * The data thread's entry point. The thread takes flows from this kernel to the other firewalls' kernels (docs/internals/data-thread.md).
+ * The loop shares no memory with the main thread and does no I/O of its own, so it can run in a worker.
  */
 export class DataLoop {
   protected readonly setup: DataSetup = defaultSetup;
@@ -131,10 +131,11 @@ function follow(rounds: Rounds, settings: DataSettings): void {
   const before = context.settings;
   context.setSettings(settings);
   rounds.add(() => {
-    // An empty message sets their clocks, and its answer sets this one. They may not have noticed a restart.
+    // An empty message advances the `GenerationClock` of each newly connected firewall, and its answer advances this one. This node has to
+    // ask, because the others may not have noticed that it has restarted.
     const connected = settings.peers.filter((id) => !before.peers.includes(id));
     peers.sendState(connected, [], () => {});
-    // The VIPs have come, and the active node may not know that yet.
+    // This firewall has become MASTER, and the active node may not know that yet. The alarm asks it to commit at once.
     if (settings.groups.some((it, at) => it.isMaster && !before.groups[at]!.isMaster))
       rounds.peerRecords.alarm.set(context.nowMs);
     for (const [group, is] of settings.groups.entries())
@@ -143,7 +144,8 @@ function follow(rounds: Rounds, settings: DataSettings): void {
       const [was, is] = [before.groups[record.group]!, settings.groups[record.group]!];
       if (record.isCovered) return;
       if (was.mode !== is.mode || was.active !== is.active) record.dueMs = 0;
-      // Without a quorum no promotion extends the copy of a handshake whose end was lost with the former MASTER.
+      // This firewall has become MASTER, and the end of a handshake may have been lost with the former one. Without a quorum no promotion
+      // follows that would extend the timeout of the half-open copy, so its record is written again.
       const isHalfOpen = record.entry === 'present' && record.phase === TcpState.synReceived;
       if (isHalfOpen && !record.isLocal && was.mode !== is.mode && is.mode === 'addOnly')
         context.records.unwritten.add(record);

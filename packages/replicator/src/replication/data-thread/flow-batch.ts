@@ -48,15 +48,16 @@ export class FlowBatch {
     else if (action === 'mark') batch.mark(flow);
     else if (action === 'renew') batch.touch(this.#name(same!, isUsed), timeoutSeconds);
     else if (action === 'create') {
-      // They go in one send, so that packets hardly ever find the tuples free.
+      // The deletes and the create go in one send, so that packets hardly ever find the tuples free.
       if (other !== null) batch.delete(this.#name(other, isUsed));
       if (same !== null) batch.delete(same);
       batch.create(flow, { timeoutSeconds, withStatus: true });
     } else if (action === 'update') {
-      // The kernel refuses a status that lacks one of the entry's bits.
+      // The kernel refuses an update whose status lacks a bit that the entry has.
       const withStatus = same === null || !hasStatusOf(same, flow);
       flow.status |= (same?.status ?? 0) & trafficStatus;
-      // A whole flow without a mark has the mark 0. But the record of a logged flow may have only the attributes of one event.
+      // A complete flow without a mark has the mark 0, which must overwrite the entry's. But the record of a logged flow may have only the
+      // attributes of one event, so a missing mark leaves the entry's mark alone.
       flow.mark = markOf(flow);
       if (write.reason !== Reason.pending || !write.record!.isLogged)
         flow.attributes |= FlowAttribute.mark;
@@ -68,19 +69,23 @@ export class FlowBatch {
     return this.#kernel.execute(this.#batch);
   }
 
-  /** An inactive expectation leaves an existing one alone, because a packet may have activated that. @returns an errno for each */
+  /**
+   * Creates and deletes expectations. An inactive expectation does not replace an existing one, because a packet may have activated that.
+   *
+   * @returns an errno for each expectation
+   */
   async writeExpectations(records: Uint8Array): Promise<Int32Array> {
     const [batch, positions]: [KernelBatch, number[]] = [this.#batch, []];
     batch.reset();
     for (const reader = new RecordReader().reset(records); reader.next(); ) {
       const { expectation, tag } = reader;
       const isActive = tag === DataEvent.expected && !isInactive(expectation);
-      // The kernel may have its inactive form, and no request changes flags.
+      // The kernel may have this expectation as inactive. No request changes the flags, so it is deleted and created again.
       if (isActive && isPermanent(expectation)) batch.unexpect(expectation);
       positions.push(batch.count);
       if (tag === DataEvent.expected) batch.expect(expectation);
       else batch.unexpect(expectation);
-      // A create gives it the whole timeout of its class.
+      // A create gives the expectation the full timeout of its class, so a second message sets the time that it has left.
       if (isActive) batch.limitExpectation(expectation);
     }
     const errnos = await this.execute();

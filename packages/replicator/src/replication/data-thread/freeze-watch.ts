@@ -3,7 +3,10 @@ import { Alarm } from '../../base/tasks.ts';
 
 const tickMs = 500;
 
-/** Detects that this thread was frozen. An event has no time, so those that wait then may be as old as the freeze. */
+/**
+ * Detects that this thread has not run for a second or more. Kernel events have no timestamp, so those that are read after such a freeze
+ * may be as old as the freeze.
+ */
 export class FreezeWatch {
   readonly alarm: Alarm;
   #ranAtMs: number;
@@ -22,12 +25,12 @@ export class FreezeWatch {
   /** How old an event may be that is read now; 0 without a freeze. */
   eventAgeMs(nowMs: number): number {
     if (nowMs - this.#ranAtMs >= 2 * tickMs) this.#frozenSinceMs ??= this.#ranAtMs;
-    // A freeze begins after the generations of this round.
+    // The extra millisecond keeps a generation that is dated back to the start of a freeze above those that are given out now.
     this.#ranAtMs = nowMs + 1;
     return nowMs - (this.#frozenSinceMs ?? nowMs);
   }
 
-  /** All events so far are read. */
+  /** Call it when all waiting events have been read. Later events are not from the freeze. */
   end(): void {
     this.#frozenSinceMs = null;
   }

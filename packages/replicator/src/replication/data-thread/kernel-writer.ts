@@ -23,9 +23,12 @@ import { inWriteOrder } from './write-order.ts';
 import { finishRecord, finishRow } from './write-results.ts';
 
 const triesMax = 4;
-/** The thread reads no message while it writes. A healthy kernel takes thousands of entries in this time. */
+/**
+ * The longest turn of the writer, because the thread reads no message while it writes. A healthy kernel takes thousands of entries in this
+ * time.
+ */
 const turnMs = 50;
-/** The entry is not as it was expected to be. */
+/** These errnos mean that the entry is not as the plan expected. The write is planned again after a look-up. */
 const surprises: ReadonlySet<number> = new Set([Errno.eexist, Errno.enoent, Errno.ebusy]);
 
 /**
@@ -33,7 +36,7 @@ const surprises: ReadonlySet<number> = new Set([Errno.eexist, Errno.enoent, Errn
  * undo what a packet has just done. The writer therefore reads the events after each batch, and plans again for the entries that had one.
  */
 export class KernelWriter {
-  /** The last turn has ended before all records were written. */
+  /** Whether the last turn ran out of time before all records were written. */
   hasBacklog = false;
   readonly #context: DataContext;
   readonly #batch: FlowBatch;
@@ -41,7 +44,10 @@ export class KernelWriter {
   readonly #reader = new RecordReader();
   readonly #key = new FlowKeyProbe();
   readonly #pool: Write[] = [];
-  /** By hash: the keys whose entries are being read or changed, and those of them that have had an event since. */
+  /**
+   * `#watched` has the key hashes of the entries that are being looked up or changed. `#raced` has those of them that have had an event
+   * meanwhile, each with the entry of its last event.
+   */
   readonly #watched = new Set<number>();
   readonly #raced = new Map<number, FlowRecord>();
   /** While a batch is in flight: the hashes of the entries that the kernel has destroyed. */
@@ -74,18 +80,21 @@ export class KernelWriter {
     for (const record of waiting.slice(start)) if (!record.isRemoved) record.queue = 'backlog';
   }
 
-  /** @returns a `WriteResult` or a negative errno for each */
+  /** Plans and writes a page of rows or orders from the main thread. @returns a `WriteResult` or a negative errno for each */
   async writeRows(rows: Uint8Array): Promise<Int32Array> {
     const page = this.#reader.reset(rows);
     if (this.hasBacklog) await this.#writeBacklogOf(page);
     const writes = Array.from({ length: page.count }, (_, at) => this.#pooled(at).reset(page, at));
-    // A row that finds no capacity makes the node not ready, so the count must be current.
+    // A row that finds no capacity makes the node not ready, so the kernel's entries are counted again first.
     this.#room.countedAtMs = Number.NEGATIVE_INFINITY;
     await this.#write(writes);
     return new Int32Array(writes.map(({ result }) => result));
   }
 
-  /** The planner leaves a row alone if its key has a record. So the row counts as written only if that record is. */
+  /**
+   * Writes the backlog's records that have the keys of these rows. The planner leaves a row alone if its key has a record, so the row would
+   * otherwise count as written while the kernel still lacks it.
+   */
   async #writeBacklogOf(rows: RecordReader): Promise<void> {
     const due = new Set<Pending>();
     for (let at = 0; at < rows.count; at += 1) {
@@ -171,15 +180,16 @@ export class KernelWriter {
     if (action === 'look-up') return null;
     if (reports !== undefined) this.#report(write, command);
     if (action === 'create' && !write.same && !write.other && !this.#takeCapacity(write))
-      // The firewall that saw the request has an entry, and needs no capacity for the reply.
+      // The kernel is full. A claim is looked up first, because the firewall that saw the request already has an entry, and needs no capacity.
       return !isLookedUp && write.record?.source === 'claim' ? null : command;
     if (action === 'create' && write.other !== null) this.#displace(write);
     this.#batch.add(command, write, isRecord ? isLookedUp : role.forwards);
     if (action === 'none' || write.reason >= Reason.delete) return command;
-    // The row takes the place of a new entry. A late event of that must not open a connection.
+    // The row replaces any entry that packets have made. Without that entry's note, a late event of it does not count as a new connection.
     if (!isRecord && action !== 'renew' && (isLookedUp || !write.isRecent))
       this.#context.newEntries.delete(write.hash);
-    // The VIPs or a steering bucket may be arriving. A create that deletes nothing cannot undo a packet's change.
+    // Packets may use the entry during the write, because the VIPs or a steering bucket may just be arriving. So its events are watched. A
+    // create that deletes nothing needs no watch, because it cannot undo a packet's change.
     const mayUndo = !isRecord || role.isSteered || isClosingTcp(write.flow);
     if (isLookedUp || (action !== 'create' && mayUndo)) this.#watched.add(write.hash);
     return command;
@@ -189,9 +199,10 @@ export class KernelWriter {
     const { command, reason, hash } = write;
     if (command === null) return false;
     if (errno === Errno.none) {
-      // A packet has changed the state for which the timeout was chosen.
+      // If a packet has changed the entry meanwhile, the timeout was chosen for an old state, and the write is planned again.
       if (reason === Reason.movedHere) return !this.#raced.has(hash);
-      // A DESTROY that is read before the create's result finds nothing to change.
+      // A DESTROY that was read before the create's result had no effect, because the entry did not count as present yet. The new entry may
+      // be gone again, so it is looked up.
       const mayBeGone = command.action === 'create' && this.#destroyed!.has(hash);
       return !mayBeGone || reason > Reason.dumped || !write.refresh() || isClosingTcp(write.flow);
     }
@@ -199,7 +210,10 @@ export class KernelWriter {
     return reason > Reason.dumped || !(this.#dropsAttribute(write, errno) || surprises.has(errno));
   }
 
-  /** A flow without its helper, master or labels is better than none. A standby's record can wait for the row, whose master comes first. */
+  /**
+   * Whether the write is tried again without an attribute that the kernel has refused. A flow without its helper, master or labels is
+   * better than none. But on a standby a record leaves that to its row, which is written after the row of its master.
+   */
   #dropsAttribute(write: Write, errno: number): boolean {
     const isCreate = write.command!.action === 'create';
     if (write.reason === Reason.pending && !this.#context.isActive(write.group)) return false;
@@ -241,7 +255,7 @@ export class KernelWriter {
     await readEvents(kernel, clock);
   }
 
-  /** A packet, or an earlier message of the batch, has changed an entry since the look-up. */
+  /** Whether a packet, or an earlier message of this batch, has changed one of the write's entries since the look-up. */
   #isStale({ hash, other, otherKey }: Write): boolean {
     const hasChanged = (it: number): boolean => this.#raced.has(it) || this.#watched.has(it);
     return hasChanged(hash) || (other !== null && hasChanged(otherKey.hash));
@@ -273,7 +287,12 @@ export class KernelWriter {
     this.#context.feed.add(DataEvent.displaced, other!);
   }
 
-  /** The last batch may have harmed the entries that had an event. Their records are written again, and so is a handshake without one. */
+  /**
+   * Repairs the entries that had an event during the last batch, which may have undone a packet's change. Their records are written again.
+   * A handshake that has no record yet is created again if its entry is gone, and gets a record if it has completed.
+   *
+   * @returns `left`, and the writes of those records
+   */
   async #addRaces(left: readonly Write[]): Promise<Write[]> {
     const context = this.#context;
     const { kernel, clock } = context.ports;
@@ -303,7 +322,10 @@ export class KernelWriter {
     ];
   }
 
-  /** Each create in a full kernel evicts another entry. The last places are for the rows of ASSURED flows. */
+  /**
+   * Reserves capacity for a create, because each create in a full kernel evicts another entry. The last part of the capacity is kept for
+   * the rows of ASSURED flows.
+   */
   #takeCapacity(write: Write): boolean {
     const { feed, nowMs } = this.#context;
     const isRecord = write.reason === Reason.pending;

@@ -1,5 +1,5 @@
 /**
- * Turns the events of this kernel into pending records, and passes the events on to the main thread, which this folder calls the node.
+ * Turns the events of this kernel into pending records, and passes the events on to the main thread.
  *
  * A replicated tuple is in one of three states here:
  *
@@ -11,8 +11,8 @@
  * An event has only the attributes that have changed. If the record cannot be built from events alone, its entry is `partial`, and
  * `complete` looks the flow up before the round writes anything.
  *
- * Each event goes to the node with a value: a generation if it opens a connection for the log, 0 for any other change, or `withheld` if the log
- * must ignore it. An event of a young record is `absorbed`: the node gets the record later instead.
+ * Each event goes to the main thread with a value: a generation if it starts a connection in the log, 0 for any other change, or `withheld` if
+ * the log must ignore it. An event of a young record (`YoungConnections`) is `absorbed`: the main thread gets the record later instead.
  *
  * Invariants:
  * - The next connection of a tuple has a higher generation than the record that it replaces.
@@ -20,7 +20,7 @@
  * - With several CPUs, the DESTROY of one connection can follow the NEW of the next. Such an event must not end the newer connection's record.
  *
  * Example, on the active node: a SYN causes a NEW, and the tuple is new. The SYN-ACK causes an UPDATE, which opens a record and sends it to the
- * standbys. The record is young, so it absorbs that event and the ACK's. After 200 ms the node gets one event, with the state ESTABLISHED.
+ * standbys. The record is young, so it absorbs that event and the ACK's. After 200 ms the main thread gets one event, in ESTABLISHED.
  */
 
 import { FlowAttribute, type FlowFields, FlowKeyProbe, FlowRecord } from '@raftwall/flow-table';
@@ -47,13 +47,16 @@ import { isRevised, phaseOf } from './records/merge.ts';
 import type { Pending } from './records/pending.ts';
 import type { Reports } from './reports.ts';
 
-/** No open flow of another firewall is written with so short a timeout. */
+/**
+ * Another firewall's open flow is never written with a timeout this short. So an expiry within this time of its record's last change is
+ * that of an earlier entry.
+ */
 const freshMs = 500;
 
-/** In place of an event's value: a young connection's record has taken the event, so the node does not get it. */
+/** Returned in place of an event's value if the event was merged into a young connection's record. The main thread does not get the event. */
 const absorbed = -2;
 
-/** Sees each event of a replicated tuple first. */
+/** Is called for each event of a replicated tuple, before the event changes any record. */
 export type EventObserver = (key: FlowKeyProbe, kind: number, entry: FlowFields) => void;
 
 export class LocalEvents {
@@ -77,7 +80,7 @@ export class LocalEvents {
 
   onEvent(kind: number, entry: FlowFields, portId: number): void {
     const context = this.#context;
-    // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
+    // When two packets race to create one flow, the kernel gives the loser a second entry with the same tuple for one second. It is ignored.
     const group = entry.status & ConntrackStatus.natClash ? -1 : context.groupOf(entry);
     let value = 0;
     if (group >= 0) {
@@ -103,13 +106,16 @@ export class LocalEvents {
     context.feed.addKernelEvent(kind, entry, value, portId);
   }
 
-  /** A DESTROY before its time may be the first sign of a lost address. Any other event on a standby shows that packets pass it. */
+  /**
+   * Whether the event is routine, so that the main thread can get it late. A DESTROY with time left is not: it may be the first sign of a
+   * lost address. Nor is any other event on a standby, where it shows that packets pass.
+   */
   #isExpected(kind: number, entry: FlowFields, group: number): boolean {
     if (kind === KernelEventKind.destroy) return !isSuspectDestroy(entry, 0);
     return this.#context.isActive(group);
   }
 
-  /** A whole entry of a new connection that no event has shown. */
+  /** Makes the record of a new connection that a look-up has found, and no event has shown. `entry` must have all attributes. */
   open(entry: FlowFields, group: number, event: number = DataEvent.found, ageMs = 0): Pending {
     const known = this.#context.records.find(this.#key.set(entry));
     const record = this.#open(known, entry, group, ageMs);
@@ -118,7 +124,10 @@ export class LocalEvents {
     return record;
   }
 
-  /** Their delay is over. From now on they are pending like other new flows, also if this node is no longer active. */
+  /**
+   * Makes the records of flows in the mode `delayed` whose delay is over. From now on they are pending like other new flows, even if this
+   * node is no longer active.
+   */
   async openDelayed(keys: readonly FlowFields[]): Promise<void> {
     const context = this.#context;
     context.feed.counts.lookups += keys.length;
@@ -131,14 +140,17 @@ export class LocalEvents {
     });
   }
 
-  /** A whole entry that a dump has found to be ahead of its row. A pending record is newer. */
+  /** Makes a record of an entry that has changes which its row lacks, and sends it. If the key has a record already, that is newer and stays. */
   share(entry: FlowFields): void {
     const group = this.#context.groupOf(entry);
     if (group >= 0 && this.#context.records.find(this.#key.set(entry)) === undefined)
       this.#publish(this.#add(entry, group, 0, 0), true);
   }
 
-  /** A helper that makes an expectation may shift its flow's sequence numbers without an event. On the active node, capture reads them. */
+  /**
+   * Looks up the master flow of a new expectation on a forwarding standby, because its helper may have shifted the sequence numbers without
+   * an event. On the active node, capture reads the offsets.
+   */
   readOffsets(master: FlowFields): Promise<void> {
     const context = this.#context;
     return context.lookUp([master], (entry, group) => {
@@ -156,7 +168,7 @@ export class LocalEvents {
     const onFound = (entry: FlowFields, _: number, position: number): void => {
       const [record, flow] = [partial[position]!, flows[position]!];
       if (!isWaiting(record) || !sameReply(entry, flow)) return;
-      // The entry's state may be of events that are still unread.
+      // The entry may already be in the state of events that are still unread. So the record's own attributes overwrite the entry's.
       flow.copyFrom(entry);
       mergeFlow(flow, records.read(record));
       records.store(record, flow);
@@ -180,8 +192,8 @@ export class LocalEvents {
   }
 
   /**
-   * @param isLaterPacket the event is neither the entry's first nor a program's
-   * @returns the event's value for the node
+   * @param isLaterPacket whether a packet after the entry's first one has caused the event, and not a program
+   * @returns the event's value for the main thread
    */
   #onChange(
     known: Pending | undefined,
@@ -203,7 +215,8 @@ export class LocalEvents {
     // The events of a connection that was picked up in the middle lack its state.
     const hasState = entry.protocol !== Protocol.tcp || entry.attributes & FlowAttribute.tcp;
     const isWhole = hasState && newEntries.get(hash) === Note.plain;
-    // Traffic leaves a frozen firewall, so another one may have the tuple's next connection by now. That must get the higher generation.
+    // After a freeze, the generation is dated back to its start. Traffic leaves a frozen firewall, so another one may have the tuple's next
+    // connection by now, and that connection must have the higher generation.
     const ageMs = this.#freeze.eventAgeMs(context.nowMs);
     const record = this.#open(known, entry, group, ageMs);
     if (ageMs > 0 || !isWhole) return this.#lookUp(record);
@@ -220,7 +233,7 @@ export class LocalEvents {
     return (entry.attributes & promptAttributes) === 0 && !admission.isSync(entry);
   }
 
-  /** A handshake can take over an entry without a NEW. Its state then goes back, and a copy is no longer liberal. */
+  /** Whether a new handshake has reused the entry, which causes no NEW event. The TCP state then goes back, and a copy loses `be_liberal`. */
   #isRestarted(known: Pending | undefined, entry: FlowFields): boolean {
     if (isHalfOpenTcp(entry))
       return known?.phase !== TcpState.synReceived || (!known.isLocal && checksWindows(entry));
@@ -228,16 +241,16 @@ export class LocalEvents {
     return isOpenTcp(entry) && !this.#context.records.unwritten.has(known);
   }
 
-  /** On the active node, capture decides about the others. */
+  /** Whether a new entry gets a pending record now. If not, the active node's capture still gets the event, and may admit the flow later. */
   #isDue(entry: FlowFields, group: number, isLaterPacket: boolean): boolean {
     const { admission } = this.#context;
     const { mode, isTableFull } = this.#context.role(group);
     const isOneWay = isLaterPacket && !isReplied(entry) && admission.isAdmittedOneWay(entry);
     if (isTableFull || !(isOneWay || admission.isAdmitted(entry))) return false;
     if (mode !== 'active' || admission.rules.of(entry).mode !== 'delayed') return true;
-    // It has restarted an entry, so the other firewalls would take it for the earlier connection.
+    // The flow is in the mode `delayed`. But if it has reused an old entry, the other firewalls would mistake it for the earlier connection.
     if (isHalfOpenTcp(entry) && entry.status & ConntrackStatus.assured) return true;
-    // Its delay may be over already.
+    // After a freeze the flow's age is unknown, so its delay may be over already.
     return this.#freeze.eventAgeMs(this.#context.nowMs) > 0;
   }
 
@@ -247,7 +260,7 @@ export class LocalEvents {
     if (isClosedTcp(entry))
       context.closedTuples.note(this.#key.hash, nowMs - this.#freeze.eventAgeMs(nowMs));
     if (known === undefined) {
-      // The epoch may end before a close is committed, and no later packet repeats it.
+      // A close always gets a record: the epoch may end before the close is committed, and no later packet would repeat it.
       const isClosing = isClosingTcp(entry);
       const isLeftToLog = !isClosing && context.logs(group) && !context.settings.commitsRarely;
       if (isLeftToLog || context.admission.rules.of(entry).mode === 'none') return 0;
@@ -256,7 +269,7 @@ export class LocalEvents {
       else this.#lookUp(record);
       return 0;
     }
-    // The kernel still has the tuple's earlier connection.
+    // The record is not written yet, so this close is of the tuple's earlier connection, whose entry the kernel still has.
     if (known.entry === 'missing' && !known.isLogged && isClosingTcp(entry)) return 0;
     const hasRevised = entry.attributes & (FlowAttribute.mark | promptAttributes);
     const revision =
@@ -264,10 +277,11 @@ export class LocalEvents {
     const merged = records.merge(known, { flow: entry, generation: known.generation, revision });
     known.packets = 'here';
     if (known.entry === 'partial') return known.isLogged ? 0 : withheld;
-    // The other end's FIN has passed another firewall.
+    // The record is further on than the entry, because the other end's FIN has passed another firewall. So the entry is updated.
     if (merged === 'advanced' && isClosingTcp(entry) && known.phase > phaseOf(entry))
       records.unwritten.add(known);
-    // The standbys need the end of the handshake, or the next MASTER would let the idle connection expire. In mode `sync` it never does.
+    // The standbys need the end of the handshake at once, or the next MASTER would let the idle connection expire. In the mode `sync` that
+    // is not urgent, because a new MASTER gives such half-open copies a long timeout.
     if (merged === 'advanced')
       this.#publish(known, isOpenTcp(entry) && !context.admission.isSync(entry));
     if (known.stage !== 'young' || merged === 'rival' || entry.attributes & promptAttributes)
@@ -287,7 +301,8 @@ export class LocalEvents {
     if (mayHaveNext) newEntries.set(hash, Note.partial, nowMs);
     else if (!isClosed) newEntries.set(hash, Note.destroyed, nowMs);
     if (known === undefined || known.entry === 'missing' || known.entry === 'deleted') return 0;
-    // The writer's create removes an expired entry, too.
+    // The DESTROY may be of the tuple's earlier entry, and must not end an open record then. That includes an expired entry, which the
+    // kernel removes when the writer creates the new one.
     const isOpen = known.isLocal
       ? known.phase === TcpState.synReceived
       : known.phase <= TcpState.established;
@@ -302,10 +317,13 @@ export class LocalEvents {
     return 0;
   }
 
-  /** The entry has gone before its look-up. Its close needs no more attributes. */
+  /**
+   * The entry of a `partial` record has gone before its look-up. If the connection was closing, the close is still sent, because it needs
+   * no further attributes.
+   */
   #onGone(record: Pending): void {
     const isOpen = record.phase <= TcpState.established;
-    // The active node keeps it, to refuse a standby's copy of the tuple's earlier connection.
+    // The active node keeps even an open record, so that it can refuse a standby's copy of the tuple's earlier connection.
     if (isOpen && record.openedIn === 0) this.#reports.drop(record);
     else record.entry = 'deleted';
     if (!isOpen) this.#publish(record, false);
@@ -313,7 +331,7 @@ export class LocalEvents {
 
   #open(known: Pending | undefined, entry: FlowFields, group: number, ageMs = 0): Pending {
     const context = this.#context;
-    // The earlier connection's close frees its NAT port on the other firewalls.
+    // The earlier connection's record is sent before it is replaced, because its close frees its NAT port on the other firewalls.
     if (known !== undefined) this.#reports.sendLast(known);
     context.newEntries.delete(this.#key.hash);
     const record = this.#add(entry, group, context.generations.next(known?.generation, ageMs), 0);
@@ -339,7 +357,11 @@ export class LocalEvents {
     return withheld;
   }
 
-  /** @param isUrgent whether the other firewalls need it before the log brings it */
+  /**
+   * Notes a change of the record, and queues the record for the other firewalls if needed.
+   *
+   * @param isUrgent whether they need the change before the log brings it
+   */
   #publish(record: Pending, isUrgent: boolean): void {
     const context = this.#context;
     const { mode, epoch } = context.role(record.group);

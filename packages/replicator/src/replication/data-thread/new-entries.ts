@@ -1,22 +1,22 @@
 export const Note = {
   none: 0,
-  /** The entry's later events will show all of it. */
+  /** The entry's later events will have all of its attributes, so it needs no look-up. */
   plain: 1,
-  /** It has to be looked up: it has an attribute that later events lack, or a DESTROY may have overtaken them. */
+  /** The entry has to be looked up: it has an attribute that later events lack, or it may be gone, because a DESTROY can overtake them. */
   partial: 2,
   /** An entry with the key has just been destroyed. */
   destroyed: 3,
 } as const;
 
-/** Commits and events of the tuple's earlier connection have arrived by then. */
+/** A note counts as recent for this long. By then the commits and events of the tuple's earlier connection have arrived. */
 const recentMs = 1_000;
 
 /**
- * Notes on the entries that packets have made and that are not replicated yet, by the hash of the key. A flood allocates nothing here.
- * It overwrites notes, and their flows then cost a look-up.
+ * A `Note` for each entry that packets have made and that is not replicated yet, by the hash of its key. The table has a fixed size, so a
+ * SYN flood allocates nothing here. A flood does overwrite notes, and each flow that has lost its note then costs a look-up.
  */
 export class NewEntries {
-  /** For each place: the hash with the note in its two low bits, and the time. */
+  /** Two numbers for each slot: the key's hash with the `Note` in its two low bits, and the time of the note. */
   readonly #words: Int32Array;
   readonly #mask: number;
 
@@ -50,8 +50,8 @@ export class NewEntries {
   }
 
   /**
-   * A hash has two places, so that two handshakes at the same time do not push each other out.
-   * @returns the one with its note, or else one that is free or has the older note
+   * A hash has two possible slots, so that two handshakes at the same time do not push each other out.
+   * @returns the slot that has the hash's note, or else one that is free or has the older note
    */
   #placeOf(hash: number): number {
     const words = this.#words;

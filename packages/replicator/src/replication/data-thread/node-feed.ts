@@ -17,23 +17,26 @@ interface FeedPorts {
   readonly post: (message: FromDataThread) => void;
 }
 
-/** Waking another thread costs more than a hundred events do. */
+/** Events are gathered for this long, because waking the main thread costs more than handling a hundred events. */
 const gatherMs = 25;
 const countsMs = 250;
-/** Messages that may wait for the node. Further events are lost, as in an overrun of the socket. */
+/** The most messages that may wait for the main thread. Further events are lost, as in an overrun of the event socket. */
 const unreadMax = 16 * eventsPerReceipt;
 
-/** Passes events and counts to the node, in order with all other messages. */
+/** Passes events and counters to the main thread, in order with all other messages. */
 export class NodeFeed {
   counts = new DataCounts();
-  /** Whether a dump is being compared with the table. */
+  /** Whether a resync is comparing a dump with the table, and needs `ahead` events (`DataThreadClient.watch`). */
   isWatched = false;
   hasUnreported = false;
-  /** Whether routine events may wait for `rareGatherMs`. */
+  /** Whether routine events, such as the steps of a close on the active node, may be gathered for the longer `rareGatherMs`. */
   isRelaxed = false;
-  /** How often events were lost. The start counts, and the node counts alike. */
+  /**
+   * How often events were lost. The start counts as the first loss. The main thread keeps the same count, and returns it as
+   * `GroupSettings.resyncedLosses` after a resync.
+   */
   losses = 1;
-  /** Nothing is gathered until then. */
+  /** Until this time, events are passed on at once and not gathered. */
   promptUntilMs = Number.NEGATIVE_INFINITY;
   readonly young: YoungConnections;
   readonly #ports: FeedPorts;
@@ -60,13 +63,16 @@ export class NodeFeed {
     this.#alarm = new Alarm(ports.clock, () => this.flush());
   }
 
-  /** The caller has released the young connection with this key. The event is routine, unless the caller calls `shorten` too. */
+  /**
+   * Adds an event of the kernel. If its key has a young record, the caller must release that first, to keep the order. The event counts as
+   * routine, unless the caller also calls `shorten`.
+   */
   addKernelEvent(kind: number, flow: FlowFields, value: number, portId: number): void {
     this.#records.add(flow, kind + portId * portIdFactor, value);
     this.#flushIfFull();
   }
 
-  /** An event of the data thread itself. It may concern any young connection. */
+  /** Adds an event of the data thread itself. It may concern any young connection, so all of those are passed on before it. */
   add(kind: number, flow: FlowFields, value = 0): void {
     this.young.releaseAll();
     this.#records.add(flow, kind, value);
@@ -80,24 +86,24 @@ export class NodeFeed {
     this.expedite();
   }
 
-  /** One of the events so far is not routine. */
+  /** Call it for an event that is not routine. The waiting events are then gathered only for `gatherMs`. */
   shorten(): void {
     this.#isRoutine = false;
   }
 
-  /** The events so far have a change that only the log brings to the standbys. */
+  /** Has the next `check` pass the waiting events on at once, as for a change that only the log brings to the standbys. */
   expedite(): void {
     this.#sentAtMs = this.#eventsSentAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** A packet waits for the commit of the events so far. */
+  /** Passes all events on now, and has the main thread commit them at once, because a held packet or a standby waits for that commit. */
   urge(): void {
     this.young.releaseAll();
     this.#isUrgent = true;
     this.flush();
   }
 
-  /** Call it after each batch of work. */
+  /** Passes the waiting events and counters on if they are due, and otherwise sets a timer. Call it after each batch of work. */
   check(nowMs: number): void {
     if (this.#gathers && nowMs >= this.promptUntilMs) this.young.releaseDue(nowMs);
     else this.young.releaseAll();
@@ -120,7 +126,7 @@ export class NodeFeed {
     this.#ports.post(message);
   }
 
-  /** @returns whether a loss of events has ended */
+  /** The main thread has handled `eventsPerReceipt` more messages. @returns whether events were being dropped, and no longer have to be */
   onReceipt(): boolean {
     this.#unread -= eventsPerReceipt;
     const hasEnded = this.#hasLost && this.#unread < 2 * eventsPerReceipt;

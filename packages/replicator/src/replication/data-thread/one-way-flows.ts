@@ -6,28 +6,31 @@ import { isReplied } from '../flows/tcp-tracking.ts';
 import type { DataContext } from './context.ts';
 import type { LocalEvents } from './local-events.ts';
 
-/** The flows that began together. */
+/** The flows that began within the same `cohortMs`. They are looked up together. */
 interface Cohort {
   readonly sinceMs: number;
   readonly keys: KeyQueue;
-  /** Those that their first packets set. */
+  /** For each key, in the same order: the timeout that the flow's first packet has set. */
   readonly timeoutsSeconds: number[];
 }
 
 const cohortMs = 250;
 const cohortBytesMax = 256 * 1024;
-/** A flow is looked up at these ages. By the last, one without a later packet has expired. A resync finds those beyond the limit. */
+/** A flow is looked up at these ages. By the last one, a flow without a second packet has expired. */
 const agesMs = [3_000, 6_000, 12_000, 20_000, 32_000];
 const lookupsMax = 250;
-/** Less than this may come from rounding. */
+/** A timeout counts as renewed if the expiry has moved by this much. A smaller difference may come from rounding. */
 const movedSecondsMin = 1.5;
 
-/** Finds the streams that nobody answers, such as syslog. Their later packets cause no event, but renew the timeout. A flood's do not. */
+/**
+ * Finds the streams that nobody answers, such as syslog, so that they are replicated. Their later packets cause no event, but renew the
+ * entry's timeout, which a look-up shows. The single packets of a flood do not. Flows beyond `lookupsMax` in a cohort are left to a resync.
+ */
 export class OneWayFlows {
   readonly #context: DataContext;
   readonly #local: LocalEvents;
   readonly #key = new FlowKeyProbe();
-  /** For each age, oldest first. */
+  /** For each of `agesMs`: the cohorts that wait for that look-up, oldest first. */
   readonly #lines = agesMs.map((): Cohort[] => []);
 
   constructor(context: DataContext, local: LocalEvents) {

@@ -11,7 +11,10 @@ export interface Held {
   isDecided: boolean;
 }
 
-/** A timer that is so late shows that the thread has not run. The packets then get this time once more, because their answers may be unread. */
+/**
+ * If the deadline's timer is this late, the thread has been stalled. The packets are then held this much longer, once, because the answers
+ * that they wait for may be unread.
+ */
 const stalledMs = 50;
 
 /** Holds the packets of one kernel queue, by tuple, until its owner decides or their deadline comes. The queue limits their number. */
@@ -25,7 +28,7 @@ export class PacketGate {
   #isStopped = false;
   #wasStalled = false;
 
-  /** @param onLate is called before those packets pass */
+  /** @param onLate gets the tuples whose deadline has come, before their packets pass */
   constructor(queue: ReplyQueue, clock: Clock, onLate: (late: readonly Held[]) => void) {
     this.#queue = queue;
     this.#clock = clock;
@@ -43,7 +46,7 @@ export class PacketGate {
     });
   }
 
-  /** The packets pass after this time, or a little later if the thread is stalled then. */
+  /** Brings the deadline of these tuples forward to `waitMs` from now, unless it is earlier already. */
   limit(tuples: readonly Held[], waitMs: number): void {
     const deadlineMs = this.#clock.nowMs() + waitMs;
     for (const held of tuples) held.deadlineMs = Math.min(held.deadlineMs, deadlineMs);

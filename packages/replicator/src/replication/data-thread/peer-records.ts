@@ -11,10 +11,13 @@ import { RecordReader } from './messages/record-list.ts';
 import type { Peers } from './peers.ts';
 import type { Pending } from './records/pending.ts';
 
-/** The firewall that saw the packets repeats a record first. */
+/**
+ * The delay before this node repeats another firewall's record to the active node. It is long, so that the firewall that saw the packets
+ * repeats the record first. A message of this age also counts as delayed.
+ */
 const repeatMs = 500;
 
-/** A `WriteResult` if the record needs no write. Otherwise the record, which has its result after the write. */
+/** The outcome of one received record: a `WriteResult` if no write is needed, or else the pending record, whose `result` the write sets. */
 type Outcome = Pending | number;
 
 /** Merges the other firewalls' records into the pending ones. */
@@ -41,7 +44,12 @@ export class PeerRecords {
     this.alarm = new Alarm(context.ports.clock, () => this.#urge());
   }
 
-  /** Call it after this kernel's events are read: they may be of a connection that a record replaces. @throws {FlowCodecError} */
+  /**
+   * Merges the records of a `state` message. Call it after this kernel's events are read, because an unread event may be of a connection
+   * that one of the records replaces.
+   *
+   * @throws {FlowCodecError}
+   */
   onState(message: DataMessage): void {
     const [outcomes, groups]: [Outcome[], number[]] = [[], []];
     const reader = this.#reader.reset(message.body);
@@ -55,7 +63,10 @@ export class PeerRecords {
     this.#unanswered.push({ message, outcomes, groups, dueMs: this.#context.nowMs + repeatMs });
   }
 
-  /** Call it after each turn of the writer. A message with a record in the backlog waits for it, but at most `repeatMs`. */
+  /**
+   * Answers the `state` messages so far. Call it after each turn of the kernel writer. If a message has a record in the writer's backlog,
+   * its answer waits for that write, but at most `repeatMs`.
+   */
   answer(): void {
     if (this.#isUrged) this.#context.feed.urge();
     this.#isUrged = false;
@@ -72,7 +83,8 @@ export class PeerRecords {
       }
       const results = outcomes.map((it, at) => {
         const result = resultOf(it);
-        // Only the active node refuses a flow permanently.
+        // Only the active node may refuse a replicated flow permanently, so a standby answers `later`. A claim gets the real result,
+        // because its sender holds a packet and has to learn of a NAT clash.
         const mayRefuse =
           message.flags & MessageFlag.claim ||
           groups[at]! < 0 ||
@@ -86,7 +98,7 @@ export class PeerRecords {
   #urge(): void {
     const { ports, settings, options } = this.#context;
     if (!options.applier.writesKernel) return;
-    // Such a cluster commits often anyway.
+    // With steering or asymmetric paths, the active node commits often anyway.
     if (settings.isSteered || options.replication?.asymmetric) return;
     this.#urgedAtMs = ports.clock.nowMs();
     for (const { active, mode } of settings.groups)
@@ -101,36 +113,40 @@ export class PeerRecords {
   ): Outcome {
     const context = this.#context;
     const { records, options } = context;
-    // The event of a close lacks attributes, and needs none.
+    // A flow that lacks its sequence offsets cannot be written. A close is still taken: its event never has them, and it needs none.
     if (group < 0 || !(isInjectable(flow) || isClosingTcp(flow))) return WriteResult.obsolete;
     if (!options.applier.writesKernel || !Number.isSafeInteger(tag)) return WriteResult.later;
-    // Its timeout would hide newer packets. The log has the change by now, or the sender repeats it.
+    // A delayed record of a logged flow other than TCP is refused, because its old timeout would overwrite one that newer packets have set.
+    // The log has the change by now, or the sender repeats it.
     if (tag <= 0 && flow.protocol !== Protocol.tcp && hasWaited) return WriteResult.later;
     const known = records.find(this.#key.set(flow));
     if (context.isRevoked(this.#key, group)) return WriteResult.revoked;
     if (known === undefined && this.#isOwnEcho(flow, tag, group)) return WriteResult.later;
     const generation = this.#generationOf(message, known, flow, tag);
     if (generation === null || known?.entry === 'partial') return WriteResult.later;
-    // A snapshot has hidden that commit from the sender.
+    // The sender may offer as new a connection that the log has already had, if it got a snapshot in place of that commit.
     const isNew = tag > 0 && generation > 0 && generation !== known?.generation;
     if (isNew && this.#commits.hasLogged(this.#key, generation)) return WriteResult.obsolete;
     const { mode, epoch, active } = context.role(group);
     const isFromActive = message.from === active;
     const version = { flow, generation, revision };
     const merged = known === undefined ? 'replaced' : records.merge(known, version);
-    // The next connection is over too, so no commit will replace the sender's record. It would keep its NAT port.
+    // This node knows a later connection of the tuple. If that one has already left this kernel, no commit will replace the sender's open
+    // record, and its entry would keep its NAT port. So the answer is then `obsolete`.
     if (merged === 'older')
       return known!.entry === 'deleted' && !isClosingTcp(flow)
         ? WriteResult.obsolete
         : WriteResult.later;
-    // The active node has seen the end of the earlier flow.
+    // Two flows have the tuple with different NAT. The active node's later one wins, because that node has seen the earlier flow end. But
+    // an entry that packets have used here stays.
     const wins =
       merged === 'rival' && isFromActive && !known!.isLocal && generation > known!.generation;
     if (merged === 'rival' && !wins)
       return isClosingTcp(flow) ? WriteResult.obsolete : WriteResult.originalInUse;
     const record = merged === 'replaced' || wins ? records.add(this.#key, group, version) : known!;
     if (record.entry === 'deleted') return WriteResult.obsolete;
-    // The sender of a covered record waits for an operation in the log.
+    // The active node's record is covered, but the sender has seen the same commits and still repeats it. So the sender waits for another
+    // operation in the log, and the record has to be logged again.
     const isAwaited = mode === 'active' && record.isCovered && message.index >= context.index;
     if (merged === 'unchanged' && record.entry === 'present' && !isAwaited)
       return WriteResult.taken;
@@ -138,7 +154,7 @@ export class PeerRecords {
     else if (record !== known && isFromActive) record.source = 'active';
     if (isFromActive) record.noteProposed();
     record.noteChange(context.nowMs, repeatMs);
-    // A message that has waited may be from the sender's earlier epoch.
+    // A record from the active node need not be reported back to it. But a delayed message may be from an earlier epoch of that node.
     const isProposed = record.source === 'active' && isFromActive && !hasWaited;
     if (isProposed && !record.isLocal) record.reportedIn = epoch;
     record.result = WriteResult.later;
@@ -146,7 +162,10 @@ export class PeerRecords {
     return record;
   }
 
-  /** A standby returns what this MASTER sent in its tenure about a logged connection. The kernel is newer, and its resync will cover the record. */
+  /**
+   * Whether a standby is sending back a record of a logged connection that this MASTER opened in its present tenure. This kernel has newer
+   * state than that record, and this node's resync will log it.
+   */
   #isOwnEcho(flow: FlowFields, tag: number, group: number): boolean {
     const { generations } = this.#context;
     const { hasResumed, hasTenure } = this.#context.role(group);
@@ -156,7 +175,12 @@ export class PeerRecords {
     return generations.ageMs(-tag) < this.#context.tenureMs(group);
   }
 
-  /** @returns null if the sender has yet to apply a commit of the key, or this node has */
+  /**
+   * The generation under which a received record is merged here.
+   *
+   * @param tag the sender's generation, which is negative or 0 for a logged connection
+   * @returns null if the sender or this node has yet to apply a commit of the key
+   */
   #generationOf(
     { index }: DataMessage,
     known: Pending | undefined,
@@ -180,7 +204,7 @@ function isInBacklog(outcome: Outcome): boolean {
   return typeof outcome !== 'number' && outcome.queue === 'backlog';
 }
 
-/** This kernel gets the flow only from the log, so the active node should commit soon. */
+/** Whether the record was not written, so that this kernel gets the flow only from the log. The active node should then commit soon. */
 function needsRow(outcome: Outcome): boolean {
   return resultOf(outcome) !== WriteResult.taken && resultOf(outcome) !== WriteResult.obsolete;
 }

@@ -13,7 +13,7 @@ export type OnAnswer = (from: string, answer: DataMessage | null) => void;
 
 type Body = RecordWriter | Uint8Array;
 
-/** Beyond it the oldest request gets no answers. */
+/** The most requests that wait for answers. Beyond this number the oldest one is forgotten, and its answers are ignored. */
 const requestsMax = 4_096;
 
 /** Sends messages to the firewalls, this one included, and matches their answers. */
@@ -24,7 +24,7 @@ export class Peers {
   readonly #linked = new Set<string>();
   readonly #requests = new Map<number, { left: number; readonly onAnswer: OnAnswer }>();
   readonly #answeredAtMs = new Map<string, number>();
-  /** An answer to an earlier run of this daemon must not match. */
+  /** The id of the last request. It starts at a random value, so that an answer to an earlier run of this daemon matches no new request. */
   #lastId: number;
 
   constructor(context: DataContext, toSelf: (bytes: Uint8Array) => void) {
@@ -39,7 +39,7 @@ export class Peers {
     this.request(to, MessageKind.state, 0, this.#writer, onAnswer);
   }
 
-  /** Has an active node commit the records so far at once. */
+  /** Asks the active node to commit at once the records that it has received so far. */
   urge(active: string): void {
     this.request([active], MessageKind.state, MessageFlag.urgent, this.#writer);
   }

@@ -6,16 +6,22 @@ import type { Peers } from './peers.ts';
 import type { Pending } from './records/pending.ts';
 import { pendingMax } from './records/pending-records.ts';
 
-/** Records in each `repeatMs`, so that a backlog does not overrun the active node. */
+/** The most records of a group that one sweep repeats, so that a backlog does not overrun the active node. */
 const repeatsMax = 4_000;
-/** The tuple may have a new connection by then, which a late close would end. */
+/** An uncommitted close is dropped at this age. The tuple may have a new connection by then, which a late close would end. */
 const closeAgeMsMax = 10_000;
-/** With a quorum and an active node. The log does not take such a flow, as when the table is full. */
+/**
+ * Any other record is dropped at this age, if there is a quorum and an active node. The log then evidently does not take the flow, as when
+ * the table is full.
+ */
 const ageMsMax = 60_000;
-/** By then the active node has the close of a connection that had the tuple before. */
+/**
+ * A record whose tuple the active node reports as in use is repeated for this long, and then dropped. By then the active node has the close
+ * of any earlier connection that had the tuple.
+ */
 const conflictMs = 300;
 const refusedMs = 2_000;
-/** A message costs more than twenty records do. */
+/** With steering, closes are gathered for this long, because a message costs more than twenty records do. */
 const gatherMs = 25;
 
 /** Sends pending records to the other firewalls, repeats them until the active node has them, and removes them when the log does. */
@@ -53,14 +59,17 @@ export class Reports {
       this.#peers.sendState(this.#context.settings.peers, due.slice(at, at + recordsMax));
   }
 
-  /** The record is about to be replaced. */
+  /** Call it before a record is replaced. If the record still waits to be sent, it is sent now. */
   sendLast(record: Pending): void {
     const { unsent, gathered } = this.#context.records;
     if (unsent.has(record)) this.send();
     if (gathered.has(record)) this.#sendGathered();
   }
 
-  /** The traffic has left this active node. The next activation may overtake its last batch, so the closes in that are sent directly. */
+  /**
+   * Call it when the traffic has left this active node. Another node may become active before this one's last batch is committed, and that
+   * batch is then refused. So its closes are sent to the other firewalls directly.
+   */
   handOver(group: number): void {
     const { records } = this.#context;
     records.forEach((record) => {
@@ -70,7 +79,10 @@ export class Reports {
     this.#sendGathered();
   }
 
-  /** Every `repeatMs` while there are records. */
+  /**
+   * Removes the covered, overdue and excess records, and repeats those that the active node lacks. It runs every `repeatMs` while there are
+   * records, and less often on a firewall that is alone.
+   */
   sweep(): void {
     const { records, feed, nowMs, settings } = this.#context;
     const due = settings.groups.map((): Pending[] => []);
@@ -93,14 +105,17 @@ export class Reports {
     for (const [group, list] of due.entries()) this.#repeat(group, list.slice(0, repeatsMax));
   }
 
-  /** The record will not be committed. @param result if its entry is in the way of a committed flow */
+  /** Removes a record that will not be committed. @param result the value of the `DataEvent.dropped`, if the entry has lost a conflict */
   drop(record: Pending, result = 0): void {
     const { records, feed } = this.#context;
     if (record.entry !== 'deleted') feed.add(DataEvent.dropped, records.read(record), result);
     records.remove(record);
   }
 
-  /** The connection has ended, or the log has a later one. The record stays until the row is written, because a resync may have dumped its entry already. */
+  /**
+   * The active node has answered that the connection has ended, or that the log has a later one. The record of an open entry stays until
+   * the row is written, because a running resync may have dumped that entry already.
+   */
   #onObsolete(record: Pending, index: number): void {
     const { records, feed, nowMs } = this.#context;
     if (record.entry !== 'present' || record.phase > TcpState.established) this.drop(record);
@@ -115,7 +130,7 @@ export class Reports {
     }
   }
 
-  /** Only the active node needs the closes of a steering owner. */
+  /** Sends the gathered records to all firewalls. With steering they are closes, which only the active node needs. */
   #sendGathered(): void {
     const { records, settings, nowMs } = this.#context;
     if (records.gathered.size === 0) return;
@@ -133,7 +148,8 @@ export class Reports {
     const isOver = record.phase > TcpState.established || record.entry === 'deleted';
     const limitMs = isOver ? closeAgeMsMax : ageMsMax;
     if (nowMs - record.changedAtMs <= limitMs / 2) return false;
-    // This kernel may be the only one that has the flow. Or the former active node's create may still be committed.
+    // Without a quorum or a link to the active node, two kinds of record stop aging: an open flow, which only this kernel may have, and a
+    // close whose create the former active node may still get committed.
     const waits = !isOver || record.log === 'proposed';
     const { mode, active } = this.#context.role(record.group);
     const isStalled =
@@ -147,7 +163,7 @@ export class Reports {
     const { mode, active, epoch } = this.#context.role(group);
     for (const record of due) {
       record.dueMs = nowMs + repeatMs;
-      // The writer reports it to the node.
+      // On the active node, the kernel writer passes the record to the main thread after the write (`finishRecord`).
       if (mode === 'active') records.unwritten.add(record);
     }
     if (mode === 'active' || active === null || !settings.peers.includes(active)) return;
@@ -168,7 +184,8 @@ export class Reports {
   #onResult(record: Pending, result: number, epoch: number, index: number): void {
     const { nowMs } = this.#context;
     if (result === WriteResult.taken) record.reportedIn = epoch;
-    // No row could replace the entry now, and a resync would later report it as the tuple's next connection.
+    // While injection is blocked, a refused record stays. No row could replace its entry now, and without the record a resync would later
+    // report that entry as the tuple's next connection.
     else if (this.#context.role(record.group).mode === 'blocked') return;
     else if (result === WriteResult.obsolete) this.#onObsolete(record, index);
     else if (result >= WriteResult.originalInUse && nowMs - record.changedAtMs >= conflictMs) {

@@ -31,11 +31,14 @@ import { SyncReplies } from './sync-replies.ts';
 
 type Task = () => Promise<void> | void;
 
-/** Further messages of other firewalls are dropped. They are repeated, or the log brings their flows. */
+/** With this many waiting tasks, further messages of other firewalls are dropped. They are repeated, or the log brings their flows. */
 const tasksMax = 4_096;
-/** Between two messages of a steering owner. Each round reads the events, so the owners' messages would cause each other. */
+/**
+ * With steering, the shortest time between two sends of records. A message starts a round on its receiver, which reads its own events and
+ * sends their records. Without a gap, the firewalls' messages would keep causing each other.
+ */
 const ownerGapMs = 5;
-/** Between two sweeps of a lone firewall. Its records pile up, and there is nobody to repeat them to. */
+/** The time between two sweeps on a firewall without peers and quorum. Its records pile up, and there is nobody to repeat them to. */
 const aloneSweepMs = 2_000;
 
 /**
@@ -120,7 +123,7 @@ export class Rounds {
     for (const part of [this.#sync, this.#arrivals, this.context.feed]) part?.stop();
   }
 
-  /** The task runs after the events so far, and after earlier tasks. */
+  /** Queues a task. It runs in a round, after the kernel's events so far have been read, and after earlier tasks. */
   add(task: Task): void {
     this.#tasks.push(task);
     this.#wake();
@@ -129,7 +132,7 @@ export class Rounds {
   sweep(): void {
     this.add(() => {
       this.reports.sweep();
-      // After a failure a resync finds them.
+      // If the look-up fails, a resync finds the one-way flows.
       return this.#oneWay.check().catch(() => undefined);
     });
   }
@@ -144,7 +147,7 @@ export class Rounds {
     });
   }
 
-  /** Packets wait for it, and it changes no entry. So it needs no round. */
+  /** Handles another firewall's answer at once, outside a round: held packets may wait for it, and it changes no kernel entry. */
   #onAnswer(answer: DataMessage): void {
     const { context } = this;
     context.nowMs = context.ports.clock.nowMs();
@@ -154,7 +157,7 @@ export class Rounds {
     context.feed.check(context.nowMs);
   }
 
-  /** For a task. */
+  /** Writes the waiting records, and then a page of rows or orders. Call it only from a task of a round. */
   async write(rows: Uint8Array, outageSeconds: number | null = null): Promise<Int32Array> {
     if (this.context.records.unwritten.size > 0) await this.#writer.writeRecords();
     this.peerRecords.answer();
@@ -166,13 +169,17 @@ export class Rounds {
     });
   }
 
-  /** For a task. The flow that has the expectation may still be an unwritten record. */
+  /** Call it only from a task of a round. It writes the waiting records first, because an expectation's master flow may be among them. */
   async expect(expectations: Uint8Array): Promise<Int32Array> {
     await this.#writer.writeRecords();
     return await this.#batch.writeExpectations(expectations);
   }
 
-  /** For a task. @returns the entries, tagged with their positions. The value is 1 if an open one is ahead of the log. */
+  /**
+   * Looks flows up in the kernel. Call it only from a task of a round.
+   *
+   * @returns the entries, each with its key's position as the tag. The value is 1 for an open entry that has changes which the log lacks.
+   */
   async lookUp(
     keys: Uint8Array,
     by: LookupBy,
@@ -197,7 +204,7 @@ export class Rounds {
     if (kind === MessageKind.state) this.peerRecords.onState(message);
     else if (kind === MessageKind.answer) this.peers.onAnswer(id, from, message);
     if (kind !== MessageKind.ask) return undefined;
-    // After a failure the packets pass at their deadline.
+    // If the look-up fails, no answer is sent, and the asking firewall releases its held packets at their deadline.
     return this.lookUp(body, 'original', (entry) => this.context.groupOf(entry) >= 0).then(
       (found) => this.peers.answer(message, found),
       () => undefined,
@@ -223,7 +230,12 @@ export class Rounds {
     this.add(() => this.local.readOffsets(master).catch(() => undefined));
   }
 
-  /** The kernel may have lost any entry, so no record may keep its row from the kernel. */
+  /**
+   * While events are lost, an entry may be deleted without notice, and its record would keep the row from restoring it. So when the loss
+   * ends, covered and closing records are removed, and copies are written again.
+   *
+   * @param times how often the event socket has overrun; 0 when the loss ends
+   */
   onOverrun(times: number): void {
     const { records, feed } = this.context;
     feed.noteLoss(times);
@@ -231,7 +243,7 @@ export class Rounds {
     if (times > 0) return;
     this.add(() =>
       records.forEach((record) => {
-        // The node may have missed the record.
+        // The main thread may have missed the record's events, so it gets the record again.
         if (this.context.isActive(record.group)) record.openedIn = record.reportedIn = 0;
         if (record.isCovered || record.phase > TcpState.established) records.remove(record);
         else if (
@@ -252,7 +264,7 @@ export class Rounds {
   #wake(): void {
     if (this.#isRunning || this.#isStopped) return;
     this.#isRunning = true;
-    // The caller may be reading events, and more tasks may follow.
+    // The round starts in a microtask, because the caller may be in the middle of reading events, and may add more tasks.
     void Promise.resolve().then(() => this.#run());
   }
 
@@ -273,7 +285,7 @@ export class Rounds {
       this.peerRecords.answer();
       this.#sync?.check();
       this.#flush();
-      // Messages of the other firewalls arrive only while the thread waits.
+      // With a backlog, the loop yields between rounds, because messages of other firewalls arrive only while the thread waits.
       if (this.#writer.hasBacklog && records.unwritten.size > 0) await pause(ports.clock, 0);
     }
     this.#isRunning = false;

@@ -1,7 +1,7 @@
 import type { ReplicatorOptions } from '../../base/options.ts';
 import type { DataSettings, GroupSettings } from './messages/channel.ts';
 
-/** Infinity would be another kind of number to V8. */
+/** Stands for "no limit". V8 stores Infinity differently from a small integer, which would change the shape of the settings object. */
 const unlimitedSeconds = 2 ** 30 - 1;
 
 const blocked: Required<GroupSettings> = {
@@ -31,12 +31,15 @@ const alone: Omit<Required<DataSettings>, 'timeouts' | 'groups'> = {
   commitsRarely: false,
 };
 
-/** They apply until the node has sent its own. */
+/** The settings that apply until the main thread has sent the first real ones. */
 export function startSettings({ applier, groups }: ReplicatorOptions): DataSettings {
   return inOneShape({ ...alone, timeouts: applier, groups: groups.map(() => blocked) });
 }
 
-/** V8 discards the thread's compiled code when it meets settings with other properties, or with the same in another order. */
+/**
+ * Copies the settings into objects that always have the same properties in the same order. V8 discards the thread's optimized code when it
+ * meets an object of another shape.
+ */
 export function inOneShape({ timeouts, groups, ...others }: DataSettings): DataSettings {
   return {
     ...alone,

@@ -1,11 +1,11 @@
-/** The places in each of the data thread's hash tables; powers of two. */
+/** The number of slots in each of the data thread's hash tables. Each is a power of two. */
 export interface CacheSizes {
   readonly commits: number;
   readonly newEntries: number;
   readonly pendingRecords: number;
 }
 
-/** What the simulator draws from its seed. */
+/** The parameters that the simulator derives from its seed. The daemon uses `defaultSetup`. */
 export interface DataSetup {
   readonly cacheSizes: CacheSizes;
   /** Uniform in [0, 1). */

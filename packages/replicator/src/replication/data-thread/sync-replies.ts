@@ -20,12 +20,12 @@ interface Waiting {
   /** The firewalls whose kernels have the flow, and those that have not taken it. */
   readonly takenBy: string[];
   readonly missedBy: string[];
-  /** Then the log is asked to hurry. */
+  /** If the standbys have not all taken the flow by this time, the active node is asked to commit it at once. */
   readonly patientUntilMs: number;
   isUrged: boolean;
 }
 
-/** Of the deadline. A standby that takes longer may be dead. */
+/** The share of the deadline for which a reply waits for the standbys alone. A standby that takes longer may be dead. */
 const patienceShare = 0.25;
 /** Without a quorum, a standby that has answered nothing for so long counts as gone, however long the deadline is. */
 const silenceMsMax = 500;
@@ -33,8 +33,8 @@ const handshakeSeconds = 60;
 const zonesRemembered = 65_536;
 
 /**
- * Mode `sync`: a flow's first reply passes when every ready standby has the flow in its kernel, or when the flow is committed. The kernel
- * sends no event for a packet that it holds, so the flow is looked up.
+ * The replication mode `sync`: holds a flow's first reply until every standby that can take over has the flow in its kernel, or until the
+ * flow is committed. The kernel sends no event for a packet that it holds, so the flow is looked up.
  */
 export class SyncReplies {
   readonly gate: PacketGate;
@@ -43,11 +43,11 @@ export class SyncReplies {
   readonly #peers: Peers;
   readonly #alarm: Alarm;
   readonly #waiting = new Map<Held, Waiting>();
-  /** A packet does not show its zone. These are the zones, other than 0, of the newest flows, by tuple. */
+  /** A held packet does not show its conntrack zone. So this has the zones of the newest flows by tuple, except for zone 0. */
   readonly #zones = new Map<string, number>();
   readonly #probe = new FlowKeyProbe();
   readonly #tuple = new FlowRecord();
-  /** For one look-up at a time. */
+  /** Reused buffers for the keys of a look-up. Only one look-up runs at a time. */
   readonly #keys: FlowRecord[] = [];
 
   constructor(context: DataContext, queue: ReplyQueue, local: LocalEvents, peers: Peers) {
@@ -69,7 +69,10 @@ export class SyncReplies {
     if (this.#zones.size > zonesRemembered) this.#zones.delete(this.#zones.keys().next().value!);
   }
 
-  /** Call it after the events are read: a later NEW would look like the tuple's next connection. */
+  /**
+   * Looks up the flows of newly held replies, and sends them to the other firewalls. Call it after the kernel's events are read: a flow's
+   * NEW event that came later would look like the tuple's next connection.
+   */
   async onHeld(tuples: readonly Held[]): Promise<void> {
     const context = this.#context;
     const found: Waiting[] = [];
@@ -96,14 +99,14 @@ export class SyncReplies {
     };
     while (this.#keys.length < tuples.length) this.#keys.push(new FlowRecord());
     const keys = tuples.map((held, at) => this.#keyOf(held, this.#keys[at]!));
-    // After a failure the flows' events have them counted and replicated.
+    // If the look-up fails, the replies pass. Their events then have the flows replicated, and counted as unprotected.
     await context.ports.kernel.lookup(keys, 'original', onFound).catch(() => undefined);
     while (found.length > 0)
       this.#send(found.splice(0, recordsMax).filter((it) => !it.record.isRemoved));
     this.gate.release(tuples.filter((it) => !this.#waiting.has(it)));
   }
 
-  /** Call it after answers, commits and new settings. */
+  /** Releases the replies that need not wait any longer. Call it after answers, commits and new settings. */
   check(): void {
     if (this.#waiting.size === 0) return;
     const { feed, ports } = this.#context;
@@ -138,7 +141,10 @@ export class SyncReplies {
     this.gate.stop();
   }
 
-  /** A closing entry is of the tuple's earlier connection: it has missed the SYN, or a late close has overwritten the handshake. */
+  /**
+   * Makes the pending record for a held reply. If the entry is closing, it is of the tuple's earlier connection: the kernel has missed the
+   * SYN, or a late close has overwritten the handshake. The record then replaces the entry by a handshake.
+   */
   #open(entry: FlowFields, group: number): Pending {
     if (!isClosingTcp(entry)) return this.#local.open(entry, group, DataEvent.held);
     const record = this.#local.open(
@@ -175,7 +181,10 @@ export class SyncReplies {
     });
   }
 
-  /** During an election the standbys still answer, if slowly. With a quorum, a commit can stand in for a silent one. */
+  /**
+   * When the standby that has been silent longest counts as gone. That matters only without a quorum: during an election, live standbys
+   * still answer, if slowly. With a quorum, a commit protects the flow in place of a silent standby.
+   */
   #standbyGoneAtMs(): number {
     const { settings, deadlineMs } = this.#context;
     if (settings.hasQuorum) return Number.POSITIVE_INFINITY;
@@ -197,7 +206,7 @@ export class SyncReplies {
     const isOver = isLate || nowMs >= Math.max(patientUntilMs, goneAtMs);
     if (!isOver && standbys.length > 0 && standbys.every(mayTake)) return 'wait';
     if (!hasQuorum) return 'no-quorum';
-    // A MASTER that is not active yet is about to be.
+    // A MASTER that is not the active node yet is about to become it, so its replies wait for a commit until their deadline.
     const hasWriter = mode === 'active' || (forwards && active !== null && mayTake(active));
     if (!hasWriter && (isLate || !isMaster)) return 'not-active';
     return isLate ? 'deadline' : 'commit';

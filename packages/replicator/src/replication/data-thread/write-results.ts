@@ -10,7 +10,7 @@ import { secondsOf } from './planner/plan-record.ts';
 import type { Pending } from './records/pending.ts';
 import type { Write } from './write.ts';
 
-/** Notes the result of a record's write, and passes it on to the node. */
+/** Notes the result of a record's write, and passes it on to the main thread. */
 export function finishRecord(context: DataContext, write: Write, role: Role): void {
   const { hasRaced } = write;
   const record = write.record!;
@@ -19,12 +19,14 @@ export function finishRecord(context: DataContext, write: Write, role: Role): vo
   const { records, feed, newEntries } = context;
   record.result = result;
   if (record.isRemoved || record.entry === 'deleted') return;
-  // The reply to the deleted flow may take another path than the claimed one.
+  // The write has deleted an unreplied flow that had the same NAT port. The server's reply to that flow may take another path than the held
+  // reply, and arrive here. So this firewall drops such replies too.
   if (result === WriteResult.clashed)
     context.clashed.add(replyProbeOf(records.read(record)).text(), null);
   const { mode, epoch } = role;
   if (result !== WriteResult.taken && result !== WriteResult.clashed) {
-    // A close stays, to keep the connection's late commits from the tuple's next handshake.
+    // The record of a close stays although it was not written. It keeps its connection's late commits from overwriting the tuple's next
+    // handshake.
     if (mode !== 'active' && record.phase > TcpState.established) record.entry = 'missing';
     else {
       if (record.entry === 'present') feed.add(DataEvent.dropped, records.read(record));
@@ -32,7 +34,8 @@ export function finishRecord(context: DataContext, write: Write, role: Role): vo
     }
     return;
   }
-  // The kernels need the flow for its handshake, but the log does not take it, or not yet.
+  // A claim has put the flow into the kernel for its held reply, but the flow is not admitted to the log, or not yet. So it goes back to
+  // being a new entry without a record.
   if (
     record.source === 'claim' &&
     !record.isLogged &&
@@ -61,8 +64,9 @@ export function finishRecord(context: DataContext, write: Write, role: Role): vo
 }
 
 /**
- * The next MASTER has opened the connection, and logs it in its own epoch. A row from this epoch would look to that firewall like one
- * that its kernel has yet to get, and would bring the connection back after its end.
+ * Whether this node, which is still active but has lost the VIPs, leaves a new connection to the next MASTER. That firewall has opened the
+ * connection, and logs it in its own epoch. A row from this epoch would look to it like a flow that its kernel has yet to get, and would
+ * bring the connection back after it has closed.
  */
 function isLeftToNextEpoch(context: DataContext, record: Pending): boolean {
   const { hasLostTraffic, epoch } = context.role(record.group);
@@ -88,7 +92,7 @@ export function finishRow(context: DataContext, write: Write, role: Role): void 
   } else if (role.mode === 'active') {
     if (isWritten) record.entry = action === 'delete' ? 'deleted' : 'present';
   } else if (isRow && action === 'none') {
-    // The record has waited for its row. Only the end of a handshake may still follow.
+    // The covered record has only waited for its row, so it can be removed now. A half-open one stays for the end of its handshake.
     if (record.isCovered && record.phase !== TcpState.synReceived) record.dueMs = nowMs;
   } else if (isRow || isWritten) {
     if (record.entry === 'missing' && !record.isCovered) records.unwritten.add(record);
@@ -96,7 +100,7 @@ export function finishRow(context: DataContext, write: Write, role: Role): void 
   }
 }
 
-/** A row counts as written also if its early copy has done that. */
+/** Counts the write of a row. A row also counts as created or updated if its pending record has already done that. */
 function count(counts: DataCounts, reason: number, action: Decision['action']): void {
   if (action === 'create' || (action === 'none' && reason === Reason.missing))
     counts.kernelCreates += 1;

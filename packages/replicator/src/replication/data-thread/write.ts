@@ -9,7 +9,7 @@ import type { Pending } from './records/pending.ts';
 
 const [probe, recordCell] = [new FlowKeyProbe(), new FlowRecord()];
 
-/** Most plans need few of these facts, so each is read when it is asked for. */
+/** The facts about one key that the planner may ask for. Most plans need few of them, so each is read only on demand. */
 class KnownKey implements Known {
   hash = 0;
   record: Pending | undefined = undefined;
@@ -37,7 +37,7 @@ class KnownKey implements Known {
   }
 }
 
-/** One flow on its way into the kernel, with all that the planner needs to know about it. It is reused. */
+/** One flow on its way into the kernel, with all that the planner needs to know about it. The writer reuses these objects. */
 export class Write extends KnownKey implements Wanted, Found {
   /** All writes share this buffer, so it stays in the CPU's cache. The next `refresh()` overwrites it, and `keep()` copies it. */
   flow = recordCell;
@@ -50,9 +50,9 @@ export class Write extends KnownKey implements Wanted, Found {
   hasRaced = false;
   /** The attributes that the kernel has refused. */
   refused = 0;
-  /** null: the entry has to be looked up. */
+  /** The planner's command; null if the entry has to be looked up first. */
   command: Command | null = null;
-  /** Of its last message in the batch; -1 without one. */
+  /** The position of this write's last message in the batch; -1 if it has no message. */
   position = -1;
   result = 0;
   #generation = 0;
@@ -71,7 +71,8 @@ export class Write extends KnownKey implements Wanted, Found {
   get hasClosedHere(): boolean {
     const { context, group } = this;
     if (!context.role(group).isOnlyForwarder) return false;
-    // Another firewall cannot have opened a connection during this one's tenure.
+    // Without a generation the connection's age is unknown. But it is at least as old as this MASTER's tenure, during which no other
+    // firewall can have opened a connection.
     const ageMs = this.#generation > 0 ? this.ageMs : context.tenureMs(group);
     return context.closedTuples.hasClosedSince(this.hash, context.nowMs - ageMs);
   }
@@ -85,7 +86,7 @@ export class Write extends KnownKey implements Wanted, Found {
     return this.reset(null, 0);
   }
 
-  /** It becomes the write of the row at this position of a page. */
+  /** Reuses this object for the row at this position of a page or, with null, for its pending record. */
   reset(page: RecordReader | null, position: number): this {
     this.#page = page;
     this.#at = position;
@@ -96,7 +97,7 @@ export class Write extends KnownKey implements Wanted, Found {
     return this;
   }
 
-  /** Reads the flow, and the records, which events may have changed. @returns whether there still is something to write */
+  /** Reads the flow and the pending records again, because events may have changed them. @returns whether there still is something to write */
   refresh(): boolean {
     if (this.other !== null) this.otherKey.find(this.other);
     if (this.#page !== null) {
@@ -113,7 +114,7 @@ export class Write extends KnownKey implements Wanted, Found {
     return true;
   }
 
-  /** Copies a flow into a cell of this write. */
+  /** Copies a flow into a buffer that belongs to this write, and sets the named field to that copy. */
   keep(which: 'flow' | 'same' | 'other', flow: FlowFields): void {
     this.#cells[which] ??= new FlowRecord();
     this[which] = this.#cells[which];

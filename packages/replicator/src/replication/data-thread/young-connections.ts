@@ -1,11 +1,14 @@
 import type { Pending } from './records/pending.ts';
 
-/** Most short connections are over by then. It adds to the time until a flow is on disk. */
+/** How long a new connection waits here. Most short connections have closed by then. The wait adds to the time until a flow is on disk. */
 const youngMs = 200;
-/** Beyond it the oldest one does not wait any longer. */
+/** The most connections that wait. Beyond this number the oldest one is released early. */
 const connectionsMax = 8_192;
 
-/** The active node's new connections that the main thread has not got yet, oldest first. Their records take their events meanwhile. */
+/**
+ * The active node's new connections that the main thread has not received yet, oldest first. Meanwhile their events are merged into their
+ * pending records, so the main thread gets one event in place of several.
+ */
 export class YoungConnections {
   readonly #onRelease: (record: Pending) => void;
   readonly #ring = new Array<Pending | undefined>(connectionsMax).fill(undefined);

@@ -7,7 +7,7 @@ import {
 } from '../../../base/ports.ts';
 import type { AddressRoles } from '../../../cluster/members/address-roles.ts';
 
-/** The node's end of an ordered channel to its `DataLoop`. Messages survive a structured clone. */
+/** The main thread's end of an ordered channel to its `DataLoop`. Messages survive a structured clone. */
 export interface DataChannel {
   post(message: ToDataThread): void;
   listen(listener: (message: FromDataThread) => void): void;
@@ -21,36 +21,42 @@ export interface GroupSettings {
   readonly isMaster: boolean;
   /** Whether packets pass this standby. */
   readonly forwards: boolean;
-  /** It has been MASTER since its last resync as a standby, so it may have flows that the log never had. */
+  /** This firewall has been MASTER since its last resync as a standby, so its kernel may have flows that the log never had. */
   readonly wasMaster?: boolean;
-  /** This kernel has been authoritative since before the daemon started, so the flows of that time that it lacks have closed. */
+  /**
+   * The tenure (see `hasTenure`) began before this daemon started, and still lasts. So a flow of that time which the kernel lacks has
+   * closed.
+   */
   readonly hasResumed?: boolean;
-  /** This kernel is authoritative in a tenure, so those of its own connections since then that it lacks have ended. */
+  /**
+   * This MASTER is in a tenure: the time from when its kernel was filled until the traffic leaves it (`Tenure`). No other firewall forwards
+   * the group's packets, so a connection that began here in that time, and that the kernel lacks, has ended.
+   */
   readonly hasTenure?: boolean;
-  /** It is MASTER, and no standby forwards the group's packets. */
+  /** This firewall is MASTER, and no standby forwards the group's packets. */
   readonly isOnlyForwarder?: boolean;
-  /** It is still the active node, but the VIPs have left, and the packets with them. */
+  /** This node is still the active node, but the VIPs have left it, and the packets with them. */
   readonly hasLostTraffic?: boolean;
-  /** How many losses of events a resync has made up for. */
+  /** The number of event losses that a finished resync has made up for. No event is missing while it equals `NodeFeed.losses`. */
   readonly resyncedLosses?: number;
   readonly isTableFull: boolean;
 }
 
 /** All that the data thread knows of the cluster. */
 export interface DataSettings {
-  /** This node's place among the members. */
+  /** This node's member number (`memberNumberOf`), which is part of each generation that it gives out. */
   readonly number: number;
-  /** How many members have a kernel. */
+  /** How many members are firewalls, and not witnesses. */
   readonly firewalls: number;
-  /** All packets of a flow pass one firewall, which may be a standby. */
+  /** Steering is on: all packets of a flow pass one firewall, its owner, which may be a standby. */
   readonly isSteered: boolean;
-  /** The other firewalls that are connected, and those that can take the traffic over. */
+  /** `peers`: the other firewalls that are connected. `standbys`: the other firewalls that can take the traffic over. */
   readonly peers: readonly string[];
   readonly standbys: readonly string[];
   readonly hasQuorum: boolean;
   /** Whether this kernel has every flow of the table that still lives. */
   readonly isInSync: boolean;
-  /** Whether a standby gets its flows from the log alone. */
+  /** Whether some connected standby cannot be sent records directly, and so gets new flows only from the log. */
   readonly needsLog: boolean;
   /** The active node commits about once a second, and sends closes and marks directly. */
   readonly commitsRarely?: boolean;
@@ -58,10 +64,10 @@ export interface DataSettings {
   readonly groups: readonly GroupSettings[];
 }
 
-/** A record's tag in a `write` is its `Reason`, plus this times its `RowNote` bits. Its value is the generation. */
+/** In a `write`, a flow's tag is its `Reason` plus `noteFactor` times its `RowNote` bits. Its value is the generation. */
 export const noteFactor = 16;
 
-/** These are answered by a `done` with their id. */
+/** The main thread's requests. The data thread answers each by a `done` with the same id. */
 export type DataRequest =
   | { readonly kind: 'start'; readonly options: ReplicatorOptions; readonly index: number }
   | { readonly kind: 'write'; readonly records: Uint8Array; readonly outageSeconds?: number | null }
@@ -82,7 +88,10 @@ export interface Commit {
   readonly closed?: Uint8Array | undefined;
 }
 
-/** A flow's key as text, whether it is revoked from now on, and the applied index at the delete. Release 0.5.0 has stored no index. */
+/**
+ * A change of the revoked keys, which are those of flows that an operator or a program has deleted on this MASTER. It has the key as text,
+ * whether that is revoked from now on, and the applied log index at the delete. Release 0.5.0 has stored no index.
+ */
 export type KeyChange = readonly [key: string, isRevoked: boolean, index?: number];
 
 export type ToDataThread =
@@ -96,14 +105,15 @@ export type ToDataThread =
   | { readonly kind: 'options'; readonly options: ReplicatorOptions }
   | { readonly kind: 'peer'; readonly bytes: Uint8Array }
   | { readonly kind: 'undelivered'; readonly to: string; readonly id: number }
-  /** The node has handled `eventsPerReceipt` more messages with events. */
+  /** The main thread has handled `eventsPerReceipt` more `events` messages. */
   | { readonly kind: 'receipt' }
   | { readonly kind: 'hurry' }
   | { readonly kind: 'stop' };
 
 /**
- * A record's tag in `events` is one of these, plus `portIdFactor` times the port id of the program that caused it. Its value is the
- * generation if it opens a connection for the log, and otherwise 0.
+ * The kinds of event in an `events` message. A flow's tag is one of these, plus `portIdFactor` times the netlink port id of the program
+ * that caused the event. Unless a kind says otherwise, the value is the generation if the event starts a connection in the log, `withheld`
+ * if the log must ignore the event, and otherwise 0.
  */
 export const DataEvent = {
   ...KernelEventKind,
@@ -115,20 +125,23 @@ export const DataEvent = {
   written: 6,
   /** The entry was deleted, because another flow has one of its tuples. */
   displaced: 7,
-  /** The flow's pending record will not be committed, so its row counts again. If its entry has lost a conflict, the value is the `WriteResult`; negative for a copy. */
+  /**
+   * The flow's pending record will not be committed, so its row decides the entry again. If the entry has lost a conflict with another
+   * flow, the value is the `WriteResult`, negated if no packets have used the entry here.
+   */
   dropped: 8,
-  /** The entry is ahead of the log. */
+  /** The entry has changes that the log lacks, so a running resync must not undo them. */
   ahead: 9,
-  /** The value is a position in `releaseReasons`. */
+  /** A reply in the mode `sync` has passed before its flow was replicated. The value is a position in `releaseReasons`. */
   unprotected: 10,
-  /** The log lists the connection as closed, and no record has closed its entry. The value is its generation. */
+  /** The connection is over and gets no row, but this kernel may still have an open entry of it. The value is its generation. */
   ended: 11,
   expected: 12,
   unexpected: 13,
 } as const;
 export const portIdFactor = 16;
 export const eventsPerReceipt = 32;
-/** The value of an event that is not for the log. Another event will cover it. */
+/** The value of an event that must not go into the log, because another event covers it. */
 export const withheld = -1;
 export const releaseReasons = ['deadline', 'no-quorum', 'not-active', 'table-full'] as const;
 
@@ -148,12 +161,12 @@ export class DataCounts {
   kernelDeletes = 0;
   rearmed = 0;
   windowsExcused = 0;
-  /** A name for each. */
+  /** The name of the attribute, once for each refusal. */
   attributesRefused: string[] = [];
-  /** Of `relayConflicts` and `kernelFailures`. */
+  /** These two are added to the counters `relayConflicts` and `kernelFailures`. */
   clashes = 0;
   failedSends = 0;
-  /** Of `events.update`: those that the record of a young connection has taken. */
+  /** Added to the counter `events.update`: the events that were merged into a young connection's record, and not passed on. */
   mergedEvents = 0;
 }
 
@@ -161,7 +174,7 @@ export interface DataEvents {
   readonly kind: 'events';
   readonly records: Uint8Array;
   readonly counts: DataCounts;
-  /** A packet waits for the commit. */
+  /** A held packet or a standby waits for the commit of these events. */
   readonly isUrgent: boolean;
   /** The next routine events come only after `rareGatherMs`. */
   readonly isRelaxed: boolean;
@@ -169,7 +182,10 @@ export interface DataEvents {
   readonly hasUnreported: boolean;
 }
 
-/** For each flow of a `write`, a `WriteResult` or a negative errno. Errnos for an `expect`. For a `lookup`, entries with their positions as tags, and the value 1 if they are ahead of the log. */
+/**
+ * The result of a request. A `write` has a `WriteResult` or a negative errno for each flow, and an `expect` an errno for each expectation.
+ * A `lookup` has the entries, with their keys' positions as tags, and the value 1 if they have changes that the log lacks.
+ */
 export type DataResult = Int32Array | Uint8Array | null;
 
 export type FromDataThread =

@@ -3,16 +3,19 @@ import type { RecordWriter } from './record-list.ts';
 
 /** The numbers in this file are part of the protocol between members. */
 export const MessageKind = {
-  /** Records, with the generation as tag and the revision as value. The generation of a connection that the log has is negative or 0. */
+  /**
+   * Pending records, each with its generation as the tag and its revision as the value. If the log has the connection, the tag is the
+   * negated generation, or 0.
+   */
   state: 1,
-  /** The tuples of held packets. */
+  /** The tuples of held packets. The receiver answers with its kernel's entries that have them. */
   ask: 2,
   /** One `WriteResult` for each record of a `state`, or the entries that an `ask` has found. */
   answer: 3,
 } as const;
 
 export const MessageFlag = {
-  /** The records' first replies are held, so they take their NAT ports from unreplied flows. */
+  /** The sender holds the first replies of these flows. They are about to be answered, so they take their NAT ports from unreplied flows. */
   claim: 1,
   /** The sender's kernel has every flow of the table that still lives. */
   inSync: 2,
@@ -25,11 +28,11 @@ export const WriteResult = {
   later: 0,
   /** The kernel has the flow. */
   taken: 1,
-  /** The same, but an unreplied flow had its NAT port, and the server may answer both. */
+  /** The kernel has the flow, but an unreplied flow had its NAT port and was deleted. The server may answer both. */
   clashed: 2,
-  /** The connection has moved on, or is gone. */
+  /** The connection is already in a later state, or is gone. */
   obsolete: 3,
-  /** An open flow has its original tuple, or its reply tuple. */
+  /** Another open flow has the flow's original tuple, or its reply tuple. */
   originalInUse: 4,
   replyInUse: 5,
   /** Only for rows, and never sent: the kernel has no capacity, or the row lacks its sequence offsets. */
@@ -39,9 +42,9 @@ export const WriteResult = {
   revoked: 8,
 } as const;
 
-/** A record takes up to three messages of one kernel batch. */
+/** The most records in a message, and in a batch for the kernel, where each takes up to three netlink messages. */
 export const recordsMax = 80;
-/** Until the active node has a record. */
+/** The interval at which a record is repeated until the active node has it. */
 export const repeatMs = 100;
 
 export interface Header {
@@ -59,7 +62,7 @@ export interface DataMessage extends Header {
   readonly body: Uint8Array;
 }
 
-/** Other direct messages begin with 1, or with a msgpack array. */
+/** Marks a message of the data thread. Other direct messages between members begin with 1, or with a msgpack array. */
 const firstByte = 2;
 const fixedBytes = 24;
 
@@ -67,7 +70,7 @@ export function isDataMessage(bytes: Uint8Array): boolean {
   return bytes[0] === firstByte;
 }
 
-/** It empties a writer. */
+/** If `body` is a `RecordWriter`, it is empty afterwards. */
 export function encodeDataMessage(header: Header, body: RecordWriter | Uint8Array): Uint8Array {
   const nameBytes = Buffer.byteLength(header.from);
   const start = fixedBytes + nameBytes;

@@ -14,7 +14,10 @@ import { copyOfFlow } from '../../flows/packed-flows.ts';
 const numberBytes = 16;
 const bareKey = new FlowRecord();
 
-/** Packs flows with two numbers each, for another thread or firewall: their count, the numbers, and the flows as operations. */
+/**
+ * Packs flows for another thread or firewall. Each flow has two numbers, a tag and a value, whose meaning depends on the message. The bytes
+ * are the count of flows, all numbers, and then the flows, encoded as the log's operations.
+ */
 export class RecordWriter {
   readonly #operations = new OperationWriter({ byteLengthMax: 32 * 1024 * 1024 });
   #numbers = new Float64Array(64);
@@ -33,7 +36,7 @@ export class RecordWriter {
     this.add(bareKey);
   }
 
-  /** A flow that is packed already. */
+  /** Adds a flow that is already packed in `cells`, without unpacking it. */
   addPacked(cells: OperationCells, cell: number, tag: number, value: number): void {
     this.#note(tag, value);
     cells.writeTo(cell, this.#operations);
@@ -91,7 +94,7 @@ export class RecordReader {
     return this.#operations.count;
   }
 
-  /** One reused cell. */
+  /** The current flow. It is a shared buffer, which `next` overwrites. */
   get flow(): FlowRecord {
     return this.#operations.fields;
   }
@@ -110,7 +113,7 @@ export class RecordReader {
     return this;
   }
 
-  /** Goes to the record at this position. Going back starts over. */
+  /** Goes to the record at this position. Going backward reads the list from its start again. */
   seek(position: number): this {
     if (this.#at > 4 + (position + 1) * numberBytes) this.reset(this.#bytes);
     while (this.#at <= 4 + position * numberBytes && this.next());

@@ -1,14 +1,17 @@
 import { WriteResult } from '../messages/peer-message.ts';
 
-/** What a rule of the planner answers. */
+/** The planner's decision for one flow. */
 export interface Decision {
   /** `create` first deletes the entries that were found. `renew` sets only the timeout. */
   readonly action: 'none' | 'look-up' | 'create' | 'update' | 'renew' | 'mark' | 'delete';
-  /** The `WriteResult`, if the kernel takes the action. */
+  /** The `WriteResult` of the write, unless the kernel returns an error for the action. */
   readonly result: number;
   readonly seconds: number;
   readonly setsLiberal?: boolean;
-  /** The entry is news for the log: about the `same` connection, or about the tuple's `next` one, which had its last packet `seconds` ago. */
+  /**
+   * The entry that was found has something that the log lacks, so it becomes a pending record. `same`: it is of the planned flow's
+   * connection. `next`: it is of the tuple's next connection, whose last packet was `seconds` ago.
+   */
   readonly reports?: 'same' | 'next';
 }
 

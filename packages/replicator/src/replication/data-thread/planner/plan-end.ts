@@ -15,16 +15,20 @@ import { type Decision, lookUp, refuse, report, take } from './decision.ts';
 import { type Found, Reason, type Role, type Wanted } from './plan-facts.ts';
 import { isUnseenConnection } from './plan-row.ts';
 
-/** Linux hosts give a connection up after about this time without an answer. */
+/** A Linux host gives up a connection after about this time without an answer. */
 const absentMsMax = 900_000;
 const stays = refuse(WriteResult.obsolete);
 const waits = refuse(WriteResult.later);
 const goes = take('delete');
 
-/** The table has no row for the flow. Its entry is reported if it lives on here, and is otherwise deleted. */
+/**
+ * Plans a flow that has no row in the table. Its entry is reported to the active node if packets still use it here, and is otherwise
+ * deleted.
+ */
 export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decision {
   const { reason, record } = wanted;
-  // A commit removes the record of its own connection. So a record or a handshake is of the tuple's next one.
+  // The commit of the delete has removed the record of its own connection. So a remaining record, or an entry that packets have made within
+  // the last second, is of the tuple's next connection.
   if (wanted.isRecent || (record && record.entry !== 'missing')) return stays;
   if (role.mode === 'addOnly' && reason === Reason.revoked) return planOnMaster(wanted, found);
   if (role.mode !== 'standby') return stays;
@@ -36,13 +40,14 @@ export function planEnd(wanted: Wanted, found: Found | null, role: Role): Decisi
   const entry = found.same;
   if (entry === null) return stays;
   if (!role.isReplicated(entry)) return sameReply(entry, wanted.flow) ? goes : stays;
-  // A delete could hit the tuple's next SYN, so a closed entry expires by itself.
+  // On a forwarding standby, a delete could hit the entry of the tuple's next SYN. So a closed entry is left to expire.
   if (role.forwards && isClosedTcp(entry) && !role.timeouts.isExtended(entry)) return stays;
   if (reason === Reason.extra && !role.isAdmitted(entry)) return role.forwards ? stays : goes;
-  // It may be the copy that a held reply has made. The end of the handshake causes an event.
+  // A half-open entry may be the copy that was made for a held reply, so it stays. The end of its handshake causes an event.
   if (reason === Reason.expired && isHalfOpenTcp(entry) && role.timeouts.isRenewed(entry))
     return stays;
-  // This may be a newer connection than the row's. It stays until the log's next delete, or until a resync reports it.
+  // The entry may be a newer connection than the deleted row's. If it has had a packet since the row's connection began, it stays until the
+  // log's next delete, or until a resync reports it.
   if (reason !== Reason.extra && isUnseenConnection(wanted, entry, role))
     return role.timeouts.idleMs(entry, !role.forwards) > wanted.ageMs ? goes : waits;
   return livesOn(wanted, entry, role) ? { ...report, result: WriteResult.obsolete } : goes;
@@ -71,7 +76,7 @@ function livesOn({ reason, flow }: Wanted, entry: FlowFields, role: Role): boole
   return timeouts.isRenewed(entry) || timeouts.outlastsExtension(entry);
 }
 
-/** The timeout of established TCP does not show that, because a copy has the same one. */
+/** Whether packets have used an established TCP entry in this kernel. Its timeout does not show that, because a copy has the same one. */
 function hasSeenPackets(entry: FlowFields): boolean {
   return checksWindows(entry) || hasTrackedPackets(entry);
 }

@@ -3,7 +3,7 @@ import type { EntryTimeouts } from '../../kernel/entry-timeouts.ts';
 import type { GroupSettings } from '../messages/channel.ts';
 import type { Pending } from '../records/pending.ts';
 
-/** Why a flow is brought before the planner. Each names a situation, and none a command. */
+/** Why a flow is submitted to the planner. A reason names a situation, and the planner chooses the command. */
 export const Reason = {
   /** A pending record has changed. */
   pending: 0,
@@ -14,7 +14,7 @@ export const Reason = {
   dumped: 3,
   /** The row's packets have passed another firewall until now, or may have. So this kernel's timeout is wrong. */
   movedHere: 4,
-  /** The row's stream is about to expire here, and a standby may have yet to report its last packet. */
+  /** The row's UDP stream is about to expire on this active node, and a standby may have yet to report its last packet. */
   expiring: 5,
   /** The row's packets pass another firewall from now on. So this kernel's TCP windows go stale. */
   movedAway: 6,
@@ -24,7 +24,7 @@ export const Reason = {
   revoked: 9,
   /** A dump has shown this entry, and it has no row. */
   extra: 10,
-  /** Orders for this kernel alone, in any role. A copy has the flow's own timeout. */
+  /** Explicit orders for this kernel alone, which are carried out in any role. `copy` creates the entry without an extended timeout. */
   delete: 11,
   mark: 12,
   copy: 13,
@@ -35,12 +35,15 @@ export interface Known {
   readonly record: Readonly<Pending> | undefined;
   /** The flow of `record`. */
   readonly recordFlow: FlowFields;
-  /** `isNew`: packets have made an entry that is not replicated yet. `isRecent`: they did so within the last second. */
+  /** `isNew`: packets have made an entry with this key that is not replicated yet. `isRecent`: they did so within the last second. */
   readonly isNew: boolean;
   readonly isRecent: boolean;
 }
 
-/** What the table shows around a row. Two rows have one reply tuple while the older one's delete is on its way. */
+/**
+ * Facts about a row that only the main thread knows. `olderRival`, `newerRival`: an older or a newer row has the same reply tuple, which
+ * happens until the older row's delete is committed. `ownedElsewhere`: steering gives the flow to another firewall.
+ */
 export const RowNote = { olderRival: 1, newerRival: 2, ownedElsewhere: 4 } as const;
 
 export interface Wanted extends Known {
@@ -48,10 +51,10 @@ export interface Wanted extends Known {
   readonly flow: FlowFields;
   /** `RowNote` bits. */
   readonly notes: number;
-  /** From the generation: how long ago the connection began, and whether here. Infinite and false if it is not known. */
+  /** Both come from the generation: how long ago the connection began, and whether on this firewall. Infinity and false without one. */
   readonly ageMs: number;
   readonly isOwn: boolean;
-  /** Packets have closed its tuple on this MASTER after the connection began. */
+  /** Since this connection began, packets have closed a TCP connection with its key on this MASTER. */
   readonly hasClosedHere?: boolean;
 }
 
@@ -65,10 +68,13 @@ export interface Found {
 }
 
 export interface Role extends Omit<GroupSettings, 'active' | 'isMaster' | 'isTableFull'> {
-  /** Unless they are complete, packets may have made entries that the data thread does not know. A start counts as a loss. */
+  /**
+   * Whether events were lost since the last resync (`lost`), or are being lost now (`losing`). In both cases packets may have made entries
+   * that the data thread does not know. The daemon's start counts as a loss.
+   */
   readonly events: 'complete' | 'losing' | 'lost';
   readonly isSteered: boolean;
-  /** For how long this daemon has had the present tenure. */
+  /** For how long this daemon has known of the present tenure (`GroupSettings.hasTenure`); 0 outside a tenure. */
   readonly tenureMs?: number;
   readonly uptimeMs: number;
   readonly timeouts: EntryTimeouts;

@@ -8,7 +8,7 @@ import { type Found, Reason, type Role, type Wanted } from './plan-facts.ts';
 
 const liberal: Decision = { ...nothing, setsLiberal: true };
 
-/** A flow's packets change their firewall. Its state stays, and only its timeout or its window check has to follow. */
+/** Plans a row whose packets move to or from this firewall. The entry's state stays. Only its timeout or its TCP window check changes. */
 export function planMove(
   { reason, flow, record }: Wanted,
   found: Found | null,
@@ -16,7 +16,8 @@ export function planMove(
 ): Decision {
   const { timeouts, mode } = role;
   if (reason === Reason.movedAway && flow.protocol !== Protocol.tcp) return nothing;
-  // After lost events, only its window check shows that an entry is of the tuple's next connection. So that has to stay.
+  // `be_liberal` is set without a look-up, unless this firewall forwards and has lost events. The entry may then be of the tuple's next
+  // connection, and only its window check shows that, so the check must not be turned off blindly.
   if (reason === Reason.movedAway && (role.events === 'complete' || !role.forwards)) return liberal;
   if (found === null) return lookUp;
   const entry = found.same;
@@ -26,7 +27,8 @@ export function planMove(
   if (reason === Reason.expiring) return take('renew', entry.timeoutSeconds + graceSeconds);
   // Packets may have ended the handshake, or begun the close, since the row was read.
   const isAhead = isEstablishedTcp(entry) || (isClosingTcp(entry) && !timeouts.isExtended(entry));
-  // A kernel that has missed the acknowledgement would keep shortening the timeout. Setting `be_liberal` clears its note of that.
+  // A kernel that has missed an acknowledgement would keep giving the entry the short timeout for unacknowledged data. The message that
+  // sets `be_liberal` also clears that flag.
   const setsLiberal = hasUnacknowledgedData(entry) && !checksWindows(entry);
   return { ...take('renew', timeouts.rearmedSeconds(isAhead ? entry : flow)), setsLiberal };
 }

@@ -54,13 +54,15 @@ export function planRecord(wanted: Wanted, found: Found | null, role: Role): Dec
   if (mayHaveClosed && (same === null || !sameReply(same, flow)))
     return refuse(WriteResult.obsolete);
   if (hasMissedClose && same !== null && isClosingTcp(same)) return refuse(WriteResult.obsolete);
-  // A resumed MASTER's kernel has seen every close, so its open entry is the tuple's next connection.
+  // A close must not hit the tuple's next connection. That is a new handshake or, on a MASTER that kept the traffic across a restart of its
+  // daemon, any open entry: its kernel has seen every close itself.
   if (same && isClosingTcp(flow) && (isNextHandshake(same) || (role.hasResumed && isOpenTcp(same))))
     return refuse(WriteResult.obsolete);
   if (same !== null && sameReply(same, flow)) return planSame(wanted, same, found.hasRaced, role);
   if (record.isLogged && record.entry !== 'present') {
     if (isClosingTcp(flow)) return refuse(WriteResult.obsolete);
-    // The row will bring the flow. Only a held reply cannot wait for that, because it has to find a clash.
+    // The log has this connection, so its row will create the entry. Only a claim cannot wait for that: its sender holds the first reply
+    // until it knows whether the NAT port clashes here.
     if (role.mode !== 'active' && record.source !== 'claim') return refuse(WriteResult.later);
   }
   if (same !== null && !isDecided(record, role) && !mayReplace(flow, record, same))
@@ -68,7 +70,7 @@ export function planRecord(wanted: Wanted, found: Found | null, role: Role): Dec
   return other === null ? create(wanted, role) : planOther(wanted, other, found.otherKey, role);
 }
 
-/** Most records are new flows, or advance an entry that no packet uses. They need no look-up. */
+/** The plan before a look-up. Most records are new flows, or advance an entry that no packet uses, and those need no look-up. */
 function planExpected(wanted: Wanted, role: Role): Decision {
   const { entry, isLogged, isLocal } = wanted.record!;
   if (entry === 'missing')
@@ -90,7 +92,8 @@ export function secondsOf(wanted: Wanted, { mode, timeouts }: Role): number {
   const isUsed = mode === 'active' || mode === 'addOnly';
   if (isClosedTcp(flow)) return timeouts.closedSeconds(flow);
   if (!isUsed) return timeouts.timeoutSeconds(flow);
-  // The firewall that saw the end of an older handshake may have died.
+  // A handshake may have completed on a firewall that died before it could report that. So a handshake that stays half-open gets a timeout
+  // that is long enough for an idle connection.
   const isOrphan =
     timeouts.mayBeEstablished(flow) || (isHalfOpenTcp(flow) && wanted.ageMs > repeatMs);
   if (isOpenTcp(flow) || isOrphan || source === 'active')
@@ -102,7 +105,8 @@ export function secondsOf(wanted: Wanted, { mode, timeouts }: Role): number {
 function mayBeNext({ record, isNew, isRecent }: Wanted, entry: FlowFields, role: Role): boolean {
   if (record!.phase <= TcpState.established)
     return record!.source === 'peer' && stageOf(entry) === TcpState.synSent && isRecent;
-  // Its mode or the filter keeps it from the other firewalls, or its events were lost.
+  // The record is closing. A newer connection has no record if its replication mode or the admission filter holds it back, or if its events
+  // were lost.
   const isUnknown = (isNew && isReplied(entry)) || (role.events !== 'complete' && role.forwards);
   return isUnknown && !isClosingTcp(entry);
 }
@@ -115,12 +119,18 @@ function wasReplaced(wanted: Wanted, entry: FlowFields, role: Role): boolean {
   return isOfEarlierRun(wanted, role) && isOpenTcp(entry) && checksWindows(entry);
 }
 
-/** The connection began in this kernel before the daemon started. So an entry that packets have made is of it, or of a later one. */
+/**
+ * Whether the unlogged connection began in this kernel before this daemon started. An entry that packets have made is then of this
+ * connection or of a later one, and never of an earlier one.
+ */
 function isOfEarlierRun(wanted: Wanted, { uptimeMs }: Role): boolean {
   return !wanted.record!.isLogged && wanted.isOwn && wanted.ageMs > uptimeMs;
 }
 
-/** The connection began in this kernel during its tenure, and another firewall returns its copy, or its last events may be lost. If the entry is gone, it has ended. */
+/**
+ * Whether the unlogged connection began in this kernel during the present tenure (`GroupSettings.hasTenure`), and the record may not show
+ * its end: another firewall has sent it back, or its last events may be lost. If the entry is gone, the connection has ended.
+ */
 function isOfTenure(wanted: Wanted, role: Role): boolean {
   const record = wanted.record!;
   if (record.isLogged || !wanted.isOwn) return false;
@@ -137,25 +147,30 @@ function planOther(wanted: Wanted, other: FlowFields, known: Known, role: Role):
   if (standing === 'over' || isStray(other, flow) || created.action === 'none') return created;
   if (record.source === 'claim') {
     if (!isReplied(other)) return { ...created, result: WriteResult.clashed };
-    // The firewall that gave out the port lacks the other flow, so that has expired.
+    // The claiming firewall could give out the port only because it lacks the other flow. So that flow has expired there.
     if (isHalfOpenTcp(other) || (standing === 'logged' && !isOpenTcp(other))) return created;
   }
-  // If the other flow is unreplied here, its held reply has yet to find the clash.
+  // The active node's choice frees the port of a logged flow. But an unreplied flow on a forwarding firewall keeps it, because the clash is
+  // found only when that flow's reply is held.
   const isFree =
     isDecided(record, role) && standing === 'logged' && (isReplied(other) || !role.forwards);
   return isFree ? created : refuse(WriteResult.replyInUse);
 }
 
-/** `over`: the entry's connection is closed or replaced. `new`: other firewalls may not know of it. */
+/**
+ * Classifies an entry that is in a record's way. `over`: its connection is closed or replaced. `new`: other firewalls may not know of it.
+ * `logged`: neither, so the active node is taken to know it.
+ */
 function standingOf(known: Known, entry: FlowFields): 'over' | 'new' | 'logged' {
   const { record } = known;
-  // The record is of the tuple's earlier connection.
+  // Packets have just made this unreplied entry, so the record with its key is of the tuple's earlier connection.
   if (record !== undefined && !isReplied(entry) && known.isNew) return 'new';
   if (isClosedTcp(entry)) return 'over';
   if (record === undefined) return 'logged';
   const isClosed = record.phase === TcpState.lastAck;
   if (!sameReply(known.recordFlow, entry)) {
-    // The record is of the tuple's next connection, unless it is a late report of an earlier one.
+    // The record with the entry's key has other NAT. It is of the tuple's next connection, so the entry is over, unless the record is
+    // another firewall's late report of an earlier connection.
     const isReport =
       record.source === 'peer' && record.entry === 'missing' && record.predecessor === 'none';
     return isReport && (isClosed || !supersedes(known.recordFlow, entry)) ? 'logged' : 'over';
@@ -164,7 +179,10 @@ function standingOf(known: Known, entry: FlowFields): 'over' | 'new' | 'logged' 
   return record.source === 'active' && !record.isLocal ? 'logged' : 'new';
 }
 
-/** A handshake that restarts an entry keeps its status, and makes it check windows. While its SYN-ACK is held, no event shows that. */
+/**
+ * Whether the entry is the handshake of the tuple's next connection: it is unreplied, or a handshake has reused an old entry. A reused
+ * entry stays ASSURED, and checks TCP windows again. While its SYN-ACK is held, no event shows the reuse.
+ */
 export function isNextHandshake(entry: FlowFields): boolean {
   if (!isReplied(entry)) return true;
   return (
@@ -172,7 +190,7 @@ export function isNextHandshake(entry: FlowFields): boolean {
   );
 }
 
-/** Adds the progress that only the entry shows. @returns whether `flow` has changed */
+/** Adds to the record's `flow` the progress that only the looked-up entry shows. @returns whether its TCP state or status has changed */
 export function learn(flow: FlowFields, record: Pending, found: Found, role: Role): boolean {
   const { same } = found;
   if (same === null || !sameReply(same, flow)) return false;
@@ -184,7 +202,10 @@ export function learn(flow: FlowFields, record: Pending, found: Found, role: Rol
   return isOwn && isClosingTcp(flow) && isClosingTcp(same) && addProgress(flow, same);
 }
 
-/** A helper shifts sequence numbers without an event. An older shift would corrupt the stream. */
+/**
+ * Takes the entry's sequence offsets if they are newer than the flow's. A conntrack helper changes them without an event, and writing older
+ * ones back would corrupt the stream.
+ */
 function learnOffsets(flow: FlowFields, entry: FlowFields): void {
   for (const side of ['sequenceAdjustOriginal', 'sequenceAdjustReply'] as const) {
     if ((flow.attributes & entry.attributes & FlowAttribute[side]) === 0) continue;
@@ -201,7 +222,7 @@ export function establish(flow: FlowFields): FlowFields {
 
 /** Whether the entry shows that the record's handshake has ended. Packets may be using it, so it must not be created again. */
 function endsHandshake(record: Pending, same: FlowFields, hasRaced: boolean, role: Role): boolean {
-  // An overwritten entry passes the rest of its handshake without an event.
+  // If the last write has raced with the handshake and overwritten the entry, the rest of the handshake causes no event.
   if (hasRaced && record.entry === 'present') return phaseOf(same) > TcpState.synReceived;
   return (
     isOpenTcp(same) &&
@@ -209,7 +230,10 @@ function endsHandshake(record: Pending, same: FlowFields, hasRaced: boolean, rol
   );
 }
 
-/** The active node has given the tuples to this flow, so the flows that had them are over. */
+/**
+ * Whether this standby has the record from the active node. That node has given the tuples to this flow, so the flows that had them before
+ * are over.
+ */
 function isDecided({ source }: Pending, { mode }: Role): boolean {
   return source === 'active' && mode === 'standby';
 }
@@ -223,7 +247,8 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
     const hasBegunHere = isOfEarlierRun(wanted, role) || isOfTenure(wanted, role);
     if (isClosedTcp(entry) && checksWindows(entry) && hasBegunHere)
       return refuse(WriteResult.obsolete);
-    // An update could not reset the windows and flags of the earlier connection.
+    // The entry is further on than the record. Either the record is late, or the entry is of the tuple's earlier connection. That entry is
+    // replaced, because an update could not reset its TCP windows and flags.
     return record.entry === 'present' || record.isLogged
       ? refuse(WriteResult.obsolete)
       : create(wanted, role);
@@ -233,7 +258,7 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
   const hasOldMark = record.entry === 'missing' && markOf(flow) !== markOf(entry);
   if (!covers(entry, flow) || isStuck || hasOldMark) return take('update', seconds);
   const setsLiberal = mode === 'standby' && checksWindows(entry) && !isClosedTcp(entry);
-  // Where packets pass, they keep the timeout themselves.
+  // If packets use the entry in this kernel, they renew its timeout themselves.
   const isUsed = record.isLocal && !hasRaced && (isTcp || mode === 'addOnly');
   const isDue =
     entry.timeoutSeconds + 1 < seconds || (mode === 'active' && timeouts.isExtended(entry));
@@ -243,13 +268,16 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
   };
 }
 
-/** A flow without a generation may be the older one. A claim has one, even if its commit came with it. */
+/**
+ * Whether the record may replace an entry that has its key and other NAT. A logged record may be the older of the two connections, so it
+ * seldom may. A claim (a held first reply) is always a new connection, even if its commit has already arrived.
+ */
 function mayReplace(
   flow: FlowFields,
   { isLogged, predecessor, source }: Pending,
   entry: FlowFields,
 ): boolean {
   if (!isLogged || source === 'claim') return predecessor === 'closed' || supersedes(flow, entry);
-  // A standby that forwards has found it, and would lose it to the closed one.
+  // An open connection that a forwarding standby reports replaces a closed entry. If it were refused, that standby would delete it.
   return !isReplied(entry) || (source === 'peer' && isOpenTcp(flow) && isClosedTcp(entry));
 }

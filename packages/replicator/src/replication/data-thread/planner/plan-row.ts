@@ -8,7 +8,7 @@
  * - `lost` or `losing`: packets may have made an entry that the data thread does not know. Such an entry checks TCP windows, and a copy does
  *   not. It wins if it has had a packet since the row's connection began (`keepIfLater`).
  *
- * The injection mode then decides what an older entry has to do:
+ * The injection mode then decides what happens to an older entry:
  *
  *   standby  The kernel follows the table. The entry is updated or replaced. If packets pass here too, their progress is reported instead.
  *   addOnly  This firewall is MASTER, and not active yet. It keeps each entry that its packets may need (`masterKeeps`).
@@ -46,7 +46,7 @@ import { isNextHandshake } from './plan-record.ts';
 export function planRow(row: Wanted, found: Found | null, role: Role): Decision {
   const { flow, reason } = row;
   const { mode, events } = role;
-  // While events are being lost, the record's entry may have gone without one.
+  // While events are being lost, the record's entry may be gone although no DESTROY was read.
   const mayBeGone = events === 'losing' && row.record?.entry === 'present' && !found?.same;
   if (isRecordNewer(row, role) && !mayBeGone)
     return isContested(row, role) ? refuse(WriteResult.later) : nothing;
@@ -55,14 +55,14 @@ export function planRow(row: Wanted, found: Found | null, role: Role): Decision 
   // A close must not hit the handshake of the tuple's next connection.
   if (isClosingTcp(flow) && row.isRecent) return nothing;
   if (found === null) {
-    // A create harms no entry. If it fails, the look-up follows.
+    // A create needs no look-up, because it cannot harm an existing entry. If it fails, the look-up follows.
     if (reason === Reason.missing) return write('create', flow, role);
     const isKnown = events === 'complete' && !row.isNew && row.record === undefined;
     return reason === Reason.changed && mode === 'standby' && isKnown
       ? write('update', flow, role)
       : lookUp;
   }
-  // A MASTER had the entry, so it has just ended here.
+  // The reason `changed` means that this MASTER had the entry. If it is gone and the row is closing, the connection has just ended here.
   if (mode === 'addOnly' && reason === Reason.changed && isClosingTcp(flow) && found.same === null)
     return refuse(WriteResult.obsolete);
   return (
@@ -79,35 +79,42 @@ function write(action: 'create' | 'update', row: FlowFields, { mode, timeouts }:
   );
 }
 
-/** Commits reach the pending records before their rows do. So a record has all of its row, or is of a later connection. */
+/**
+ * Whether the key's pending record decides the entry instead of the row. A commit reaches the records before its rows are planned, so a
+ * record has all that its row has, or is of a later connection.
+ */
 function isRecordNewer(row: Wanted, { mode }: Role): boolean {
   const { record, flow } = row;
   if (record === undefined || mode === 'active') return false;
   const isOpen = record.phase <= TcpState.established;
   if (record.entry === 'missing') return !isOpen && !record.isCovered;
-  // An expiry is no close. And a standby follows the log, whatever its kernel saw while it forwarded.
+  // The record's entry has left this kernel. For a protocol other than TCP that is an expiry and no close, so the row restores it. A
+  // standby also restores an open TCP connection: it follows the log, whatever its kernel saw while it forwarded.
   if (record.entry === 'deleted')
     return record.phase !== TcpState.none && !(isOpen && mode === 'standby');
-  // A stray entry may have been taken for a one-way flow.
+  // The row wins if the record is only a stray entry of the row's flow (`isStray`), which was mistaken for a one-way stream.
   return record.phase !== TcpState.none || record.isLogged || !isStray(row.recordFlow, flow);
 }
 
-/** The record has other NAT than the open row, and the active node has yet to decide between them. */
+/** Whether the record has other NAT than the open row, and the active node has yet to decide between them. */
 function isContested(row: Wanted, { mode, epoch }: Role): boolean {
   if (mode !== 'standby' || row.record!.isLogged || row.record!.reportedIn === epoch) return false;
   return !isClosingTcp(row.flow) && !sameReply(row.recordFlow, row.flow);
 }
 
 /**
- * Whether packets have opened another connection under the row's key while events were lost. Copies are liberal, so an entry that checks
- * windows is this kernel's own. But a former MASTER's may be the row's connection, which has gone on elsewhere.
+ * Whether packets have opened another connection under the row's key while events were lost. Copies have `be_liberal`, so an entry that
+ * checks TCP windows was made by packets in this kernel. But on a former MASTER, such an entry may be the row's own connection, which has
+ * continued on another firewall.
  */
 export function isUnseenConnection(row: Wanted, entry: FlowFields, role: Role): boolean {
-  // The record of an open connection is of this entry, which the active node has refused.
+  // If the key has the record of an open connection, the entry is known: it is that record's, and the active node has refused it.
   if (row.record && row.record.phase <= TcpState.established) return false;
-  // A rule may have switched a flow's events off. Only a dump finds it then.
+  // A firewall rule may have switched a flow's events off. So on a forwarding firewall, a dump can find an unknown entry even if no event
+  // was lost.
   const isKnown = role.events === 'complete' && !(role.forwards && row.reason === Reason.dumped);
-  // While this kernel alone had a stream, its packets may have made a stray entry elsewhere, and the log took that for a one-way flow.
+  // `isOwn`: packets have made the entry here. For a stream other than TCP, the row may be the false one: while only this kernel had the
+  // stream, its packets made a stray entry on another firewall (`isStray`), which was logged as a one-way flow.
   const isOwn = isOpenTcp(entry)
     ? checksWindows(entry)
     : isStray(row.flow, entry) && role.timeouts.isRenewed(entry);
@@ -115,7 +122,7 @@ export function isUnseenConnection(row: Wanted, entry: FlowFields, role: Role): 
   return role.forwards || !role.wasMaster || !sameReply(row.flow, entry);
 }
 
-/** @returns null if the entry with the row's key yields to it */
+/** Decides about the entry that has the row's key. @returns null if the row replaces that entry */
 function keepSameKey(row: Wanted, entry: FlowFields, role: Role): Decision | null {
   const { flow } = row;
   const { mode, forwards, timeouts } = role;
@@ -131,7 +138,7 @@ function keepSameKey(row: Wanted, entry: FlowFields, role: Role): Decision | nul
   }
   if (!hasSameNat) return row.isRecent ? refuse(WriteResult.later) : null;
   if (hasClosedOnOwner(row, entry, role)) return report;
-  // An update could not reset the windows and flags of an earlier connection.
+  // The closing entry is of an earlier connection. It is replaced, because an update could not reset its TCP windows and flags.
   if (isClosingTcp(entry) && !isClosingTcp(flow)) return null;
   return (forwards ? reportPackets(row, entry, role) : null) ?? follow(flow, entry, role);
 }
@@ -151,7 +158,12 @@ function hasMissedClose(row: Wanted, entry: FlowFields, { events }: Role): boole
   return isCopy && isClosingTcp(row.flow) && !isClosingTcp(entry);
 }
 
-/** Two connections have one key, and the entry's has no generation. It wins if it has had a packet since the row's began. */
+/**
+ * The row and the entry are two connections with one key, and the entry has no generation to compare. The entry stays and is reported if it
+ * has had a packet since the row's connection began.
+ *
+ * @returns null if the row replaces the entry
+ */
 function keepIfLater(
   { flow, notes, ageMs, isOwn }: Wanted,
   entry: FlowFields,
@@ -162,7 +174,8 @@ function keepIfLater(
   const hasTrafficLeft =
     notes & RowNote.ownedElsewhere || (mode === 'standby' && !forwards && role.wasMaster);
   if (isRival && hasTrafficLeft && !isOwn) return null;
-  // A timeout has whole seconds. Traffic leaves a firewall without a daemon, so within the same second another one's connection is later.
+  // The idle time comes from the timeout, in whole seconds. It is rounded up, in the row's favor, if the last packet came before this
+  // daemon started and the row began elsewhere: traffic leaves a firewall whose daemon is down, so the row is the later one.
   const idleMs = timeouts.idleMs(
     entry,
     isRival && !isOwn && timeouts.idleMs(entry, true) > uptimeMs,
@@ -170,7 +183,7 @@ function keepIfLater(
   return idleMs > ageMs ? null : { ...nothing, reports: 'next', seconds: idleMs / 1_000 };
 }
 
-/** Another flow's entry has one of the row's tuples, usually its NAT port. @returns null if it yields */
+/** Another flow's entry has one of the row's tuples, usually its NAT port. @returns null if the row replaces that entry */
 function keepOther(row: Wanted, entry: FlowFields, known: Known, role: Role): Decision | null {
   const { flow, notes } = row;
   const { record } = known;
@@ -178,7 +191,7 @@ function keepOther(row: Wanted, entry: FlowFields, known: Known, role: Role): De
   if (role.mode === 'active' || notes & RowNote.newerRival) return refuse(WriteResult.replyInUse);
   const isAhead =
     record?.entry === 'present' && !record.isCovered && record.phase < TcpState.lastAck;
-  // The closed connection has expired here, and packets have taken its port.
+  // The row is closed, and its entry has expired here. Packets have since given its NAT port to another connection, which stays.
   if (isClosedTcp(flow) && !isClosedTcp(entry) && (role.forwards || isAhead))
     return refuse(WriteResult.obsolete);
   if (isAhead || known.isRecent) return refuse(WriteResult.later);
@@ -187,7 +200,10 @@ function keepOther(row: Wanted, entry: FlowFields, known: Known, role: Role): De
     : null;
 }
 
-/** A MASTER deletes no entry for a deleted row, so it has many that are over. It keeps one against a row only if its packets may need it. */
+/**
+ * Whether a MASTER that is not active keeps an entry that is in the row's way. It does not follow the log's deletes, so many of its entries
+ * are of finished connections. It keeps only one that packets may still need.
+ */
 function masterKeeps(
   row: Wanted,
   entry: FlowFields,
@@ -202,7 +218,11 @@ function masterKeeps(
   return events !== 'complete' && timeouts.idleMs(entry) <= row.ageMs;
 }
 
-/** Packets pass this standby, and most cause no event. @returns null if the entry of the row's connection shows none that the log needs */
+/**
+ * On a standby that forwards, most packets cause no event. This finds in the entry the progress or the renewed timeout that the log lacks.
+ *
+ * @returns null if there is none
+ */
 function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role): Decision | null {
   const { timeouts } = role;
   const lead = stageOf(entry) - stageOf(flow);
@@ -210,7 +230,8 @@ function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role):
   if (lead > 0 && isClosingTcp(flow) && !timeouts.isExtended(entry)) return nothing;
   if (lead !== 0 || reason !== Reason.dumped) return null;
   if (!isOpenTcp(entry)) {
-    // The row may have a grace that a packet has since taken from the active node's entry.
+    // The row's timeout may include `graceSeconds` from an earlier report, which the active node's entry has lost with a later packet. So
+    // the grace is added to this entry's timeout too before they are compared.
     const leftSeconds = entry.timeoutSeconds + (isClosedTcp(entry) ? 0 : graceSeconds);
     const isNews =
       entry.protocol !== Protocol.tcp || leftSeconds > flow.timeoutSeconds + movedSecondsMin;
@@ -219,18 +240,21 @@ function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role):
     return isNews && (isInUse || timeouts.isRenewed(entry)) ? report : null;
   }
   if (!hasTrackedPackets(entry)) return null;
-  // Its packets renew it here alone. Five days later the active node would let it expire.
+  // The connection's packets renew only this kernel's entry, and the active node's would expire, by default after five days. So the entry
+  // is reported when the row has less than half of its timeout left.
   if (entry.timeoutSeconds >= expiringSeconds)
     return 2 * flow.timeoutSeconds < timeouts.rearmedSeconds(flow) ? report : null;
   if (hasUnacknowledgedData(entry)) return { ...report, setsLiberal: true };
-  // A new entry has tracked no packets, so a dead connection is not renewed for ever.
+  // The entry is about to expire, so it is created again with a full timeout. The new entry shows no tracked packets, so this is repeated
+  // only after further packets, and a dead connection is not renewed forever.
   return { ...write('create', flow, role), reports: 'same' };
 }
 
 /** A standby has the entry of the row's connection. @returns null if it has to be created again */
 function follow(row: FlowFields, entry: FlowFields, role: Role): Decision | null {
   const { forwards, timeouts } = role;
-  // Its windows and its count of retransmissions are stale, and no update resets them (docs/internals/windows.md).
+  // An entry that has tracked packets, which no longer pass here, has stale TCP windows and a stale count of retransmissions. No update
+  // resets them (docs/internals/windows.md).
   if (!forwards && hasTrackedPackets(entry)) return null;
   const isInUse =
     forwards && (isClosedTcp(entry) || (isOpenTcp(entry) && hasTrackedPackets(entry)));

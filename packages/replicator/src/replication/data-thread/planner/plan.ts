@@ -4,8 +4,8 @@
  * - `found`: the entries that are in its way, or null before a look-up.
  * - `role`: this firewall's injection mode, and how far it can trust its events.
  *
- * The reason selects the file: `plan-record.ts` for a pending record, `plan-row.ts` for a row, `plan-move.ts` when a row's packets change their
- * firewall, and `plan-end.ts` for an entry without a row. docs/internals/data-thread.md has all cases in one table.
+ * The reason selects the file: `plan-record.ts` for a pending record, `plan-row.ts` for a row, `plan-move.ts` when a row's packets move to
+ * another firewall, and `plan-end.ts` for an entry without a row. docs/internals/data-thread.md has all cases in one table.
  *
  * Invariants:
  * - A plan asks for one look-up at most. With `found`, it always decides.
@@ -27,7 +27,7 @@ declare const planned: unique symbol;
 /** Only `plan` can make one, and `FlowBatch` sends nothing else to the kernel. */
 export type Command = Decision & { readonly [planned]: true };
 
-/** @param found null at first. Most flows need no look-up, and the others get the action `look-up`. */
+/** @param found null at the first call. Most flows need no look-up. The others get the action `look-up`, and are then planned again. */
 export function plan(wanted: Wanted, found: Found | null, role: Role): Command {
   const decision = decide(wanted, found, role);
   checkDecision(decision, wanted, found, role);

@@ -11,7 +11,7 @@ export interface Version {
   readonly flow: FlowFields;
   /** Names the connection among those of its tuple. 0: the one that the log has. */
   generation: number;
-  /** Of the attributes that have no order of their own, such as the mark. */
+  /** Orders the changes of attributes whose values do not show which is newer, such as the mark. The higher revision wins. */
   revision: number;
 }
 
@@ -44,21 +44,27 @@ export function hasStatusOf(flow: FlowFields, seen: FlowFields): boolean {
   return (seen.status & ~flow.status & trafficStatus) === 0;
 }
 
-/** Whether `change` has another value of an attribute that has a revision. An event lacks those that it does not change. */
+/**
+ * Whether `change` differs from `flow` in an attribute that revisions order, such as the mark. Only the attributes that `change` carries
+ * are compared, because an event omits unchanged ones.
+ */
 export function isRevised(flow: FlowFields, change: FlowFields): boolean {
   const attributes = change.attributes & revised;
   return attributes !== 0 && (flowDifference('kernel', flow, change) & attributes) !== 0;
 }
 
-/** How far a TCP connection has come. From LAST_ACK on it is closed. */
+/** The TCP state, with TIME_WAIT and CLOSE counted as LAST_ACK: in all three the connection is closed. It is 0 for other protocols. */
 export function phaseOf(flow: FlowFields): number {
   return Math.min(stageOf(flow), TcpState.lastAck);
 }
 
-/** Whether a newer flow takes the tuple from one with other NAT. A server answers a SYN only if the client has given up the old connection. */
+/**
+ * Whether `newer` replaces `older`, which has the same original tuple and other NAT. An answered TCP handshake does, because a server
+ * answers a SYN only if the client has given up the old connection.
+ */
 export function supersedes(newer: FlowFields, older: FlowFields): boolean {
   if (isClosingTcp(older) || !isReplied(older)) return true;
-  // The client of a single UDP exchange has moved on too. A stream may depend on its NAT port.
+  // A UDP flow that is not ASSURED was a single exchange, so it can be replaced too. A UDP stream may still depend on its NAT port.
   const wasQuery =
     newer.protocol === Protocol.udp && (older.status & ConntrackStatus.assured) === 0;
   return (newer.protocol === Protocol.tcp || wasQuery) && isReplied(newer) && !isClosingTcp(newer);
@@ -72,7 +78,8 @@ function isRival(known: Version, { flow, generation }: Version): boolean {
 function advance(known: Version, { flow: seen, revision }: Version): boolean {
   const { flow } = known;
   const { attributes } = seen;
-  // Two FINs close a connection without a state of either version showing it.
+  // `lead` decides whose timeout is kept. All closing states count as equal here, because a FIN in each version closes the connection
+  // although neither version's state shows that.
   const lead =
     Math.min(stageOf(seen), TcpState.finWait) - Math.min(stageOf(flow), TcpState.finWait);
   let hasChanged = (attributes & status) !== 0 && addProgress(flow, seen);

@@ -13,17 +13,26 @@ import { type Merged, merge, phaseOf, type Version } from './merge.ts';
 import { Pending } from './pending.ts';
 import { RecordSet } from './record-set.ts';
 
-/** Beyond it the oldest records are dropped, and left to a resync. */
+/** The most pending records. Beyond this number the oldest ones are dropped, and a resync has to find their flows. */
 export const pendingMax = 65_536;
 
-/** The one table of pending records, with at most one for each key. While a key has one, that decides its entry, and the row does not. */
+/**
+ * The table of pending records, with at most one for each key. While a key has a record, the record decides its kernel entry, and the row
+ * does not.
+ */
 export class PendingRecords {
-  /** Those that wait for the kernel, and for the other firewalls. */
+  /** The records that have yet to be written to this kernel, and those that have yet to be sent to the other firewalls. */
   readonly unwritten = new RecordSet<Pending>();
   readonly unsent = new RecordSet<Pending>();
-  /** The active node's closes and marks, or a steering owner's closes. They are sent together, and the first after a silence at once. */
+  /**
+   * Records that can wait to be sent together: the active node's closes and mark changes or, with steering, this firewall's closes. The
+   * first one after a quiet period is sent at once.
+   */
   readonly gathered = new RecordSet<Pending>();
-  /** Chains of cells, each as its number plus 1. Most keys have no record, and one read shows that. */
+  /**
+   * The hash table. Each bucket has the first cell of its chain as the cell's number plus 1, or 0 if it is empty, and `#chained` has the
+   * following cells. Most keys have no record, and one read shows that.
+   */
   readonly #buckets: Int32Array;
   readonly #mask: number;
   readonly #beforeRemoval: (record: Pending) => void;
@@ -56,7 +65,7 @@ export class PendingRecords {
     return undefined;
   }
 
-  /** Takes the place of the key's record. */
+  /** Adds a record for the key, and removes the one that the key had. */
   add(key: FlowKeyProbe, group: number, { flow, generation, revision }: Version): Pending {
     const earlier = this.find(key);
     if (earlier !== undefined) this.remove(earlier);
@@ -78,7 +87,7 @@ export class PendingRecords {
     return record;
   }
 
-  /** After `replaced`, the caller adds a new record. */
+  /** Merges `incoming` into the record. If the result is `replaced`, the record is unchanged, and the caller has to `add` a new one. */
   merge(record: Pending, incoming: Version): Merged {
     const known = this.#known;
     this.read(record);
@@ -90,7 +99,7 @@ export class PendingRecords {
     return merged;
   }
 
-  /** Without `into`, the flow is valid until the next call. */
+  /** Unpacks the record's flow. Without `into`, the result is a shared buffer, which the next `read` or `merge` overwrites. */
   read(record: Pending, into: FlowRecord = this.#known.flow): FlowRecord {
     assert(!record.isRemoved, 'a removed record is read');
     this.#flows.read(record.cell, into);
@@ -103,7 +112,7 @@ export class PendingRecords {
     writer.addPacked(this.#flows, cell, isLogged ? 0 - generation : generation, revision);
   }
 
-  /** Packs the record as the event that opens its connection for the log. */
+  /** Packs the record as the event from which the main thread logs a new connection. */
   writeEvent(writer: RecordWriter, { cell, generation }: Pending): void {
     assert(cell >= 0, 'a removed record is passed on');
     writer.addPacked(this.#flows, cell, KernelEventKind.update, generation);

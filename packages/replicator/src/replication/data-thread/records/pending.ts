@@ -66,7 +66,7 @@ type Source = 'peer' | 'active' | 'claim';
 
 /** The flow itself is packed in `PendingRecords`. */
 export class Pending {
-  /** Of the flow's key. */
+  /** The hash of the flow's key. */
   readonly hash: number;
   /** The position of the flow's traffic group. */
   readonly group: number;
@@ -86,7 +86,7 @@ export class Pending {
   packets: 'elsewhere' | 'here' = 'elsewhere';
   /** `closed`: the record has replaced one of a closed connection, whose close the kernel may still lack. */
   predecessor: 'none' | 'closed' = 'none';
-  /** `backlog`: the record is unwritten, and the writer had no time for it in an earlier turn. */
+  /** `backlog`: the record waits for the kernel writer, which ran out of time before it in an earlier turn. */
   queue: 'current' | 'backlog' = 'current';
 
   /** The TCP state as `phaseOf` gives it; 0 for other protocols. */
@@ -96,14 +96,17 @@ export class Pending {
   /** The phase and the revision that the log has. They are kept here because a committed update has only the attributes that changed. */
   loggedPhase = 0;
   loggedRevision = -1;
-  /** The last epoch whose active node has got the connection. */
+  /** The last epoch in which this node, as the active node, has begun to log the connection; 0 if none. */
   openedIn = 0;
-  /** The last epoch whose active node has got all of the record. Each change resets it. */
+  /** The last epoch whose active node has received the record in its present state. Each change of the record resets it to 0. */
   reportedIn = 0;
-  /** The `WriteResult` of the record's last write to a kernel: to this one, or to the standbys' for a held reply. */
+  /**
+   * The `WriteResult` of the record's last write to this kernel. For a reply that is held in the mode `sync`, it becomes `taken` when
+   * another firewall has written the record.
+   */
   result: number = WriteResult.later;
   changedAtMs = 0;
-  /** When the record is sent to the active node again. A covered record is removed then. */
+  /** When the record is next sent to the active node or, if it is covered, when it is removed. */
   dueMs = 0;
 
   /** @param earlier the record of the same key that this one replaces */
@@ -137,7 +140,7 @@ export class Pending {
     return this.packets === 'here';
   }
 
-  /** The record has something new, which the log lacks. @param repeatMs when it is sent to the active node again */
+  /** Call it when the record has changed in a way that the log lacks. @param repeatMs the delay until it is sent to the active node again */
   noteChange(nowMs: number, repeatMs: number): void {
     if (this.stage === 'covered') this.stage = 'ahead';
     this.reportedIn = 0;
@@ -145,7 +148,7 @@ export class Pending {
     this.dueMs = nowMs + repeatMs;
   }
 
-  /** The active node is to get the record again at the next sweep. */
+  /** Has the next `Reports.sweep` send the record to the active node again. */
   reportAgain(): void {
     this.reportedIn = 0;
     this.dueMs = 0;

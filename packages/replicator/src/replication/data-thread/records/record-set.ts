@@ -6,9 +6,9 @@ interface Numbered {
 /** A set of pending records in the order of their insertion. A `Set` would allocate a new table whenever it fills or empties, which is in every round. */
 export class RecordSet<Record extends Numbered> {
   size = 0;
-  /** The first `#end` are in use. A deleted record leaves a gap. */
+  /** The positions below `#end` are in use. A deleted record leaves a gap. */
   readonly #records: (Record | undefined)[] = [];
-  /** By cell: where its record was last put. */
+  /** Indexed by a record's `cell`: the position in `#records` at which that record was last put. */
   #positions = new Int32Array(64);
   #end = 0;
 
@@ -37,7 +37,7 @@ export class RecordSet<Record extends Numbered> {
     if (this.size === 0) this.#end = 0;
   }
 
-  /** A copy. It also closes the gaps. */
+  /** Returns the records as a new array, and closes the gaps that deleted records have left. */
   list(): Record[] {
     const listed = this.take();
     for (const record of listed) this.add(record);
