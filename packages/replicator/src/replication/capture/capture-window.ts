@@ -12,7 +12,7 @@ import { ExpectationCapture } from './expectation-capture.ts';
 import { Outbox } from './outbox.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
 
-/** A further batch would only wait for the disk, so its operations are gathered meanwhile. */
+/** An urgent window is proposed at once only below this many unapplied batches. A further batch would only wait for the disk. */
 const urgentBatchesMax = 2;
 
 type Context = Pick<
@@ -28,9 +28,12 @@ type Context = Pick<
   | 'table'
 >;
 
-/** Gathers the operations for the next batch, one for each flow. With its outbox, it knows of each flow what the table will know. */
+/**
+ * Gathers flow operations for a short time, the window, and proposes them to Raft as one batch, with one operation for each flow. With its
+ * outbox, it also shows whether the table will have a flow once all pending operations are applied.
+ */
 export class CaptureWindow {
-  /** What helpers expect; written behind the flows of the window. */
+  /** The window's conntrack expectations. In the batch they follow the flows. */
   readonly expectations: ExpectationCapture;
   readonly outbox: Outbox;
   readonly #options: CaptureOptions;
@@ -43,11 +46,11 @@ export class CaptureWindow {
   #flows = new PendingFlows();
   #sinceMs = 0;
   #proposedAtMs = Number.NEGATIVE_INFINITY;
-  /** A packet waits for the present window. */
+  /** A held packet waits for the commit of this window. */
   #isUrgent = false;
-  /** The window has a change that matters to a session and that no early copy carries. */
+  /** The window has a change that a session needs and that only the log brings to the standbys. It is due within `windowMsMax`. */
   #isPrompt = false;
-  /** It has a change that the data thread does not send, and that should not wait for a rare commit. */
+  /** The window has a change that must not wait for the long `rareWindowMs`. It is due after `copiedWindowMs`. */
   #isShort = false;
   readonly #alarm: Alarm;
 
@@ -56,7 +59,7 @@ export class CaptureWindow {
     this.#context = context;
     this.outbox = new Outbox(context, () => this.flush());
     this.#alarm = new Alarm(context.clock, () => this.flush());
-    // While a batch is written, the probe of the event that fills it is still in use.
+    // The expectations need their own probe: an event that fills the window proposes it while that event's probe is still in use.
     const probe = new FlowKeyProbe();
     this.expectations = new ExpectationCapture(context, (it) => this.isKnown(probe.set(it)));
   }
@@ -74,7 +77,7 @@ export class CaptureWindow {
     return Math.max(0, this.oldestUncommittedMs - (isLong ? rareWindowMs : 0));
   }
 
-  /** Flows with operations that are not applied. */
+  /** The number of flows with an operation that is not applied yet. */
   get uncommitted(): number {
     return this.#flows.live + this.outbox.pendingFlows;
   }
@@ -92,7 +95,7 @@ export class CaptureWindow {
     return kind ? kind !== PendingKind.delete : this.#context.table.findProbe(probe) >= 0;
   }
 
-  /** The flow's newest operation that is not applied, or 0. */
+  /** The `PendingKind` of the flow's newest operation that is not applied yet, or 0 if it has none. */
   pendingKind(probe: FlowKeyProbe): number {
     return this.#flows.kindOf(probe) || this.outbox.kindOf(probe);
   }
@@ -121,7 +124,7 @@ export class CaptureWindow {
     }
   }
 
-  /** A connection that has closed before its commit needs no row. */
+  /** A connection that has closed before its commit needs no row. The batch only lists it, for standbys that have missed the close. */
   #listClosed(probe: FlowKeyProbe, flow: FlowFields, generation: number): void {
     if (this.#isEmpty) this.#sinceMs = this.#context.clock.nowMs();
     this.#closed.create(flow);
@@ -130,7 +133,7 @@ export class CaptureWindow {
     this.#checkLimits();
   }
 
-  /** @param isRevoked whether a program has deleted it. Then packets through another firewall must not bring it back. */
+  /** Deletes the flow. @param isRevoked whether a program has deleted it. Then packets through another firewall must not bring it back. */
   end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
     if (isRevoked) this.#revoked.delete(flow);
     if (isRevoked) this.shorten();
@@ -143,7 +146,7 @@ export class CaptureWindow {
     else this.put(probe, PendingKind.delete, flow);
   }
 
-  /** The flow's values are these and nothing of what was pending before. */
+  /** Sets the flow's operation in this window. Unlike `merge`, it keeps nothing of an earlier one. */
   put(probe: FlowKeyProbe, kind: number, flow: FlowFields, generation = 0): void {
     if (this.#isEmpty) this.#sinceMs = this.#context.clock.nowMs();
     this.#flows.put(probe, kind, flow, generation);
@@ -153,7 +156,7 @@ export class CaptureWindow {
   #checkLimits(): void {
     const { outbox } = this;
     if (outbox.epoch === 0) return;
-    // A batch is applied in one go, so it must not hold anybody's loop for long.
+    // Every member applies a batch in one turn of its event loop, so the size of a batch is limited.
     if (this.#count >= this.#options.windowOperationsMax) this.#propose();
     if (outbox.pendingFlows + this.#flows.size > this.#options.pendingFlowsMax)
       outbox.loseSequence();
@@ -175,13 +178,16 @@ export class CaptureWindow {
     else this.#alarm.set(dueMs);
   }
 
-  /** If the data thread's next message would miss the rare commit, that is due now. So no event waits for both. Call `flush` after it. */
+  /**
+   * While commits are rare (every `rareWindowMs`), the data thread sends events every `rareGatherMs`. If its next message would arrive just
+   * after the window's end, the window is made due now. Otherwise those events would wait for both delays. Call `flush` afterwards.
+   */
   advanceRareCommit(): void {
     const sinceMs = this.#context.clock.nowMs() - this.#proposedAtMs;
     if (this.#windowMs === rareWindowMs && sinceMs + rareGatherMs > rareWindowMs) this.expedite();
   }
 
-  /** What is pending does not wait for the long window that early copies allow. Call `flush` after it. */
+  /** Makes the window due within `windowMsMax`, even if the standbys get new flows from the data thread. Call `flush` afterwards. */
   expedite(): void {
     this.#isPrompt = true;
   }
@@ -190,13 +196,13 @@ export class CaptureWindow {
     this.#isShort = true;
   }
 
-  /** A packet waits for what is pending, so it is proposed as soon as the log can take it. */
+  /** A held packet waits for the pending operations, so they are proposed as soon as the log can take them. */
   hurry(): void {
     this.#isUrgent = !this.#isEmpty;
     this.flush();
   }
 
-  /** Proposes all that is pending at once; what the node proposes after this comes behind it in the log. */
+  /** Proposes all pending operations at once. This node's later proposals follow them in the log. */
   flushAll(): void {
     if (!this.#isEmpty && this.outbox.epoch > 0) this.#propose();
     this.outbox.sendAll();
@@ -217,13 +223,13 @@ export class CaptureWindow {
     this.#closedGenerations.length = 0;
   }
 
-  /** While the standbys get new flows directly. */
+  /** The length of a window while the standbys get new flows from the data thread, ahead of the log. */
   get #windowMs(): number {
     const isLong = this.#context.commitsRarely() && !this.#isShort;
     return this.#options.copiedWindowMs ?? (isLong ? rareWindowMs : copiedWindowMs);
   }
 
-  /** The first change after a silence is due at once. */
+  /** When the window has to be proposed. The time usually counts from the last proposal, so the first change after a pause is due at once. */
   #dueMs(): number {
     const { windowMsMin, windowMsMax } = this.#options;
     if (!this.#context.needsLog() && !this.#isPrompt && this.expectations.ready === 0)

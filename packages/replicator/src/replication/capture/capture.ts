@@ -47,7 +47,7 @@ const { seenReply, assured, dying } = ConntrackStatus;
 const warnIntervalMs = 60_000;
 const sequenceAdjust = FlowAttribute.sequenceAdjustOriginal | FlowAttribute.sequenceAdjustReply;
 
-/** Kernel events to flow operations, on the active node only. */
+/** Turns the kernel's conntrack events into flow operations for the Raft log. It runs only on the active node. */
 export class Capture {
   readonly admission: Admission;
   readonly #context: Context;
@@ -71,13 +71,13 @@ export class Capture {
     return this.window.outbox.epoch > 0;
   }
 
-  /** For how long something is known to have happened that is not in the log; 0: everything is. */
+  /** The age of the oldest known change that is not in the log yet; 0 if there is none. */
   get oldestUncommittedMs(): number {
     const { oldestUncommittedMs } = this.window;
     return Math.max(oldestUncommittedMs, this.#lookups.oldestMs, this.#delayed.overdueMs);
   }
 
-  /** The same without the planned wait for a rare commit, so it shows a log that hangs. */
+  /** Like `oldestUncommittedMs`, but without the planned wait of a long window. So a high value shows that the log hangs. */
   get overdueMs(): number {
     return Math.max(this.window.overdueMs, this.#lookups.oldestMs, this.#delayed.overdueMs);
   }
@@ -93,21 +93,21 @@ export class Capture {
     return this.window.pendingKind(this.#probe.set(flow)) !== 0;
   }
 
-  /** Begins the sequence of an epoch that this node holds (rule A2). */
+  /** Starts capture in an epoch that the log has already given to this node (rule A2). Each epoch numbers its batches from 1. */
   start(epoch: number): void {
     this.stop();
     this.#delayed.forgetNotes();
     this.window.reset(epoch);
   }
 
-  /** Proposes all that is pending at once; what the node proposes after this comes behind it in the log. */
+  /** Ends the delays of the mode `delayed`, and proposes all pending operations at once. This node's later proposals follow them in the log. */
   flushAll(): void {
     this.#delayed.expedite();
     this.flushEvents();
     this.window.flushAll();
   }
 
-  /** Forgets everything that is not applied: the next epoch's reconcile finds it again. */
+  /** Discards all changes that are not applied yet. The resync of the next epoch finds them again. */
   stop(): void {
     this.window.reset(0);
     this.#lookups.forget();
@@ -116,17 +116,18 @@ export class Capture {
   }
 
   /**
-   * The deletes of the flows that use these addresses wait for the next activation. If none follows, the traffic has stayed here,
-   * and the flows that the kernel has destroyed with them have ended.
+   * These addresses were removed from this firewall, and the kernel destroys the flows that are masqueraded to them. Those flows may go on
+   * through the next MASTER, so their deletes are deferred. If no other node becomes active, the traffic has stayed here, and a later
+   * resync deletes their rows.
    *
-   * @param hasVip whether one of them is a VIP of this group
+   * @param hasVip whether one of the addresses is a VIP of this group
    */
   onAddressesLost(addresses: readonly string[], hasVip: boolean): void {
     if (!this.running || addresses.length === 0) return;
     const { lostAddresses } = this.destroys;
     if (hasVip) lostAddresses.addVip();
     for (const address of addresses) lostAddresses.add(address);
-    // The next node may be about to activate.
+    // Another node may be about to become active, and the log then refuses this node's batches.
     this.flush();
   }
 
@@ -144,23 +145,26 @@ export class Capture {
     }
   }
 
-  /** A new flow's reply has passed this kernel without waiting. It counts also while capture does not run. */
+  /** A new flow's reply has passed without being held. In the mode `sync` the flow counts as unprotected, even while capture is stopped. */
   noteUnheld(flow: FlowFields): void {
     if (flow.status & seenReply) this.#syncOf(flow)?.onReplied(flow);
   }
 
-  /** A whole flow that the data thread has given a generation. In the mode `sync` it is committed soon, because all kernels may lose power. */
+  /**
+   * Logs a new connection, which comes from the data thread with all its attributes. Its generation distinguishes it from other connections
+   * with the same tuple. In the mode `sync` it is committed soon, because all firewalls may lose power at once.
+   */
   open(flow: FlowFields, generation: number): void {
     const probe = this.#probe.set(flow);
     this.destroys.onReuse(probe);
     this.#lookups.forget(probe);
     if (this.admission.isSync(flow)) this.window.shorten();
-    // Without a delete: the row may be of this very connection, whose entries packets are using.
+    // An existing row is overwritten without a delete. It may be of this same connection, and a delete would remove entries that are in use.
     if (this.window.isKnown(probe)) this.window.create(probe, flow, generation);
     else this.#create(probe, flow, generation);
   }
 
-  /** A change by another firewall or by an operator, which this kernel has taken. */
+  /** Logs a change that came from another firewall or from an operator, and that is already written to this kernel. */
   adopt(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
     this.destroys.onReuse(probe);
@@ -173,7 +177,7 @@ export class Capture {
     if (this.running && !this.#delayed.isWaiting(this.#probe.set(flow))) this.adopt(flow);
   }
 
-  /** A helper expects something on this node, or does so no more. Call `flushEvents` as after events. */
+  /** An event of a conntrack expectation in this kernel. Call `flushEvents` afterwards. */
   handleExpectation(kind: number, expectation: ExpectationFields): void {
     if (!this.running) return;
     const { expectations } = this.window;
@@ -184,7 +188,7 @@ export class Capture {
     }
   }
 
-  /** The received batch is handled: propose if the window is due. */
+  /** Call it after a batch of events. It starts the waiting look-ups, and proposes the window if that is due. */
   flushEvents(): void {
     if (this.running) void this.#lookups.run(this.#onLookedUp, () => this.flushEvents());
     this.window.flush();
@@ -196,13 +200,21 @@ export class Capture {
     this.flushEvents();
   }
 
-  /** The table's limit is kept before anything is proposed. A resync finds the flows that were left out, when there is capacity again. */
+  /**
+   * Whether the table has reached its limit of flows, counting uncommitted ones. Applying a batch never refuses a flow, so the limit is
+   * enforced here. A resync adds the skipped flows when there is capacity again.
+   */
   get isFull(): boolean {
     const { table, state } = this.#context;
     return table.size + this.window.uncommitted >= state.flowsMax;
   }
 
-  /** A flow that a dump shows and the table has otherwise (`known`) or lacks. @returns whether it goes to the log */
+  /**
+   * Logs a flow that a resync has found in the kernel.
+   *
+   * @param known true if its row differs and needs an update, false if the flow has to be created
+   * @returns whether the flow goes to the log
+   */
   report(flow: FlowFields, known: boolean): boolean {
     const probe = this.#probe.set(flow);
     if (!this.running || this.window.pendingKind(probe)) return false;
@@ -211,7 +223,8 @@ export class Capture {
       return true;
     }
     if (!this.isDue(flow)) return false;
-    // Without a gap, a flow that is not ASSURED is one whose reply is about to be held.
+    // In the mode `sync`, a replied flow without a row may have been unprotected. But if capture has missed no events (no gap), a flow that
+    // is not ASSURED yet is so new that its reply is about to be held.
     const replied = this.#context.hasGap() ? seenReply : assured;
     if (flow.status & replied) this.#syncOf(flow)?.onDumped(flow);
     const hasCapacity = !this.isFull;
@@ -219,13 +232,13 @@ export class Capture {
     return hasCapacity;
   }
 
-  /** Whether an admitted flow should be in the table by now. A flow in mode `delayed` whose age is not known is. */
+  /** Whether an admitted flow should be in the table by now. A flow in the mode `delayed` whose age is unknown counts as due. */
   isDue(flow: FlowFields): boolean {
     if (this.admission.rules.of(flow).mode !== 'delayed') return true;
     return !isClosedTcp(flow) && !this.#delayed.isWaiting(this.#probe.set(flow));
   }
 
-  /** A flow whose life a dump shows to have moved: refreshes emit no event. */
+  /** Logs the flow's new timeout, which a dump has shown. The kernel sends no event when a packet renews a timeout. */
   touch(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
     if (!this.running || this.window.pendingKind(probe)) return;
@@ -233,7 +246,11 @@ export class Capture {
     this.#context.counters.touches += 1;
   }
 
-  /** A flow whose row shall go: surely gone from the kernel (rule K9), or out of the domain (rule K1). @returns whether the delete goes to the log */
+  /**
+   * Deletes a row for a resync: the kernel surely lacks the flow (rule K9), or the replication filter now excludes it (rule K1).
+   *
+   * @returns whether the delete goes to the log
+   */
   reportGone(flow: FlowFields): boolean {
     const probe = this.#probe.set(flow);
     if (!this.running || this.window.pendingKind(probe)) return false;
@@ -242,7 +259,11 @@ export class Capture {
     return true;
   }
 
-  /** A flow that this node itself has deleted in the kernel; call `flush` behind the last. @returns whether a delete goes to the log */
+  /**
+   * Logs the delete of a flow that this node has itself deleted in the kernel. Call `flush` after the last one.
+   *
+   * @returns whether a delete goes to the log
+   */
   deleted(flow: FlowFields): boolean {
     if (!this.running) return false;
     const probe = this.#probe.set(flow);
@@ -252,13 +273,13 @@ export class Capture {
     return true;
   }
 
-  /** A tuple that begins again is another flow, and nothing of the old one is kept. */
+  /** A NEW event for a known tuple is another connection. So the old row is deleted, and none of its attributes is kept. */
   #onNew(probe: FlowKeyProbe, flow: FlowFields): void {
     this.destroys.onReuse(probe);
     this.#syncOf(flow)?.onNew(flow);
     if (this.window.isKnown(probe)) {
       this.window.end(probe, flow);
-      // A dump may have logged this very flow.
+      // The deleted row may be of this same flow, if a resync logged it before this event was handled. The look-up then logs it again.
       if (flow.protocol !== Protocol.tcp) this.#lookups.add(probe, flow);
     }
     if (this.#isAdmitted(probe, flow) && !this.#isDeferred(probe, flow)) this.#create(probe, flow);
@@ -293,8 +314,8 @@ export class Capture {
   }
 
   /**
-   * Rule K4: also a flow that a helper expects something of. A TFTP request is never answered itself, only from another port.
-   * The kernel bounds such flows by its limit of expectations.
+   * Whether the flow is to be replicated by now. That includes an unreplied flow with an expectation (rule K4): a TFTP request never gets a
+   * reply, because the server answers from another port. The kernel's limit of expectations bounds the number of such flows.
    */
   #isAdmitted(probe: FlowKeyProbe, flow: FlowFields): boolean {
     if (this.admission.isAdmitted(flow)) return true;
@@ -309,7 +330,8 @@ export class Capture {
     if (!isKnown && isClosedTcp(flow)) return;
     this.#lookups.forget(probe);
     if (isKnown) this.destroys.handle(probe, flow, portId);
-    // It may be the late DESTROY of an earlier flow. A delayed flow is looked up when it is due.
+    // The flow has no row. This may be the late DESTROY of the tuple's earlier connection, so a look-up checks for a newer one. A flow in
+    // the mode `delayed` is looked up anyway when it is due.
     else if (
       this.admission.rules.of(flow).mode !== 'delayed' &&
       this.admission.isAdmitted(flow) &&
@@ -321,7 +343,7 @@ export class Capture {
   #create(probe: FlowKeyProbe, flow: FlowFields, generation = 0): void {
     if (this.isFull) this.#refuse();
     else this.window.create(probe, flow, generation);
-    // No other firewall has a flow without a generation.
+    // The data thread has not sent a flow without a generation to the standbys, so only the commit brings it there.
     if (generation === 0) this.window.expedite();
   }
 
@@ -337,7 +359,7 @@ export class Capture {
   }
 
   readonly #onLookedUp = (entry: FlowFields): void => {
-    // The kernel says DESTROY a moment before it takes the entry out.
+    // The kernel sends DESTROY a moment before it removes the entry, so a look-up can still find it.
     if (entry.status & dying) return;
     const probe = this.#probe.set(entry);
     if (this.window.isKnown(probe)) this.#learn(probe, entry);
@@ -347,8 +369,9 @@ export class Capture {
   };
 
   /**
-   * A helper that expects something may have rewritten its packet: the kernel announces no shift of sequence numbers. A flow
-   * that was not admitted is now; one that was not heard of is about to be, since helpers come before the NEW.
+   * Looks up the master flow of a new expectation. The helper may have rewritten a packet, and the kernel sends no event for the resulting
+   * sequence adjustment. The look-up also admits a master that has no row yet: it may be unreplied, or its NEW event may be still to come,
+   * because the helper runs before that event.
    */
   #lookUpMaster(master: FlowKeyFields): void {
     const flow = new FlowRecord();
@@ -356,7 +379,7 @@ export class Capture {
     this.#lookups.add(this.#probe.set(master), flow);
   }
 
-  /** What the kernel has come to know of a flow without an event. */
+  /** Logs the sequence adjustment that a look-up has found. The kernel sets it without an event. */
   #learn(probe: FlowKeyProbe, entry: FlowFields): void {
     const { attributes } = entry;
     if ((attributes & sequenceAdjust) === 0) return;

@@ -6,10 +6,10 @@ import { isClosedTcp } from '../flows/tcp-tracking.ts';
 import type { GroupContext } from '../group-context.ts';
 import type { Outbox } from './outbox.ts';
 
-/** The flows of one delay, oldest first. */
+/** The waiting flows that have the same delay, oldest first. */
 interface Line {
   readonly keys: KeyQueue;
-  /** The keys in runs that are due together. */
+  /** Divides `keys` into runs: the next `count` keys are all due at `dueMs`. */
   readonly runs: { dueMs: number; count: number }[];
 }
 
@@ -17,7 +17,7 @@ const Note = { waiting: 1, closed: 2, due: 3 } as const;
 const flowsRemembered = 1 << 19;
 /** For each delay: about 1,600,000 IPv4 flows. A flow beyond that is replicated at once. */
 const lineBytesMax = 32 * 1024 * 1024;
-/** A flow is due this part of its delay late at most. */
+/** A flow may be released late by this fraction of its delay, so that many flows share one run. */
 const tolerance = 0.02;
 const keysPerTurn = 4_096;
 const pageFlows = 500;
@@ -29,11 +29,11 @@ export class DelayedFlows {
   readonly #context: Context;
   readonly #outbox: Outbox;
   readonly #lines = new Map<number, Line>();
-  /** A forgotten note costs a look-up. */
+  /** The `Note` of each flow. The memory is bounded, and a flow whose note was dropped only costs an extra look-up. */
   readonly #notes = new KeyMemory(flowsRemembered);
   readonly #probe = new FlowKeyProbe();
   readonly #alarm: Alarm;
-  /** When the page that the data thread works on was due; infinite without one. */
+  /** The due time of the flows that the data thread is opening now; infinite if there are none. */
   #releasedDueMs = Number.POSITIVE_INFINITY;
 
   constructor(context: Context, outbox: Outbox) {
@@ -42,7 +42,7 @@ export class DelayedFlows {
     this.#alarm = new Alarm(context.clock, () => void this.#releaseDue());
   }
 
-  /** For how long a flow has been due and has had to wait; 0 if none has. */
+  /** How long the oldest due flow has been waiting beyond its delay; 0 if no flow is due. */
   get overdueMs(): number {
     return Math.max(
       0,
@@ -54,7 +54,7 @@ export class DelayedFlows {
     return this.#lines.size > 0 && this.#notes.recall(probe) === Note.waiting;
   }
 
-  /** An event of a flow that is not replicated yet. @returns whether it stays so for now */
+  /** Handles an event of a flow that is not replicated yet, and starts its delay if need be. @returns whether it stays unreplicated for now */
   defer(probe: FlowKeyProbe, flow: FlowFields, afterMs: number): boolean {
     if (isClosedTcp(flow)) {
       this.close(probe);
@@ -77,7 +77,7 @@ export class DelayedFlows {
     void this.#releaseDue();
   }
 
-  /** Events were not seen for a while. */
+  /** Capture starts again and has missed events, so the notes may be outdated. */
   forgetNotes(): void {
     this.#notes.clear();
   }

@@ -14,18 +14,21 @@ export interface DestroysContext extends Pick<GroupContext, 'clock' | 'options' 
   readonly applier: Applier;
   readonly window: CaptureWindow;
   readonly foreignDeletes: ForeignDeletes;
-  /** The kernel may have lost a flow with an address, and there is no row yet to note that on. */
+  /** The kernel may have destroyed a flow because its address was removed, and no row can keep the flag `needsRestore` for it. */
   readonly onUnnotedLoss: () => void;
 }
 
-/** Times `destroyHoldMs`, which is at least three VRRP adverts. If a lost address moves the traffic at all, it has by then. */
+/**
+ * A lost address is remembered for this many times `destroyHoldMs`, which is at least three VRRP adverts. If the loss causes a failover,
+ * that has happened by then.
+ */
 const stayedDeferrals = 10;
-/** The kernel walks its whole table in a background job. */
+/** How long the kernel may take to destroy the flows of a removed address. It walks its whole table in a background job. */
 const cleanUpMsMax = 10_000;
 
 /** Decides what the DESTROY of a replicated flow means: a delete in the log, a deferred delete, or a flow to restore. */
 export class Destroys {
-  /** The deletes of the flows that use them wait. */
+  /** The addresses that this firewall has just lost. The deletes of the flows that use them are deferred. */
   readonly lostAddresses: LostAddresses;
   readonly #context: DestroysContext;
   readonly #deferred: WaitingList<FlowFields>;
@@ -62,7 +65,10 @@ export class Destroys {
     if (!isPresent) this.#vipLostAtMs = this.#context.clock.nowMs();
   }
 
-  /** The kernel may still be destroying the masqueraded flows of a lost VIP when the VIP is back. Whether this DESTROY may be one of those. */
+  /**
+   * Whether this DESTROY may come from the loss of a VIP that has since returned. The kernel may still be destroying that VIP's masqueraded
+   * flows, although they go on.
+   */
   isOfReturnedVip(entry: FlowFields, portId: number): boolean {
     if (!this.#isVipBack || (entry.status & ConntrackStatus.sourceNat) === 0) return false;
     return (
@@ -91,12 +97,12 @@ export class Destroys {
   end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
     const { table, window } = this.#context;
     const slot = table.findProbe(probe);
-    // The epoch may end before the delete is committed.
+    // This node may lose its epoch before the delete is committed. The flag then keeps the flow from being restored.
     if (slot >= 0) noteDeleteDue(table, slot);
     window.end(probe, flow, isRevoked);
   }
 
-  /** Until it is clear that no address has gone with the flow. */
+  /** Defers the delete until it is clear that the kernel has not destroyed the flow because an address was removed. */
   #defer(probe: FlowKeyProbe, flow: FlowFields): void {
     const { table, window, onUnnotedLoss } = this.#context;
     const slot = table.findProbe(probe);
@@ -106,7 +112,7 @@ export class Destroys {
     if (!this.lostAddresses.areUsedBy(flow)) this.#deferred.add(probe.text(), copyOfFlow(flow));
   }
 
-  /** An operator's delete is replicated, unless the configuration says otherwise. */
+  /** Another program has deleted the flow. That is replicated, unless `foreignDeletes` is `restore`. @returns whether the flow is restored */
   #isRestored(probe: FlowKeyProbe, flow: FlowFields, portId: number): boolean {
     const { table, window, foreignDeletes, applier } = this.#context;
     const slot = table.findProbe(probe);

@@ -16,18 +16,18 @@ interface Pending {
 type Context = Pick<GroupContext, 'counters' | 'options'>;
 
 /**
- * What helpers expect on the active node, until it is proposed in the next batch behind the flows of its window. What a
- * flow expects that is not replicated waits here until the flow is, or the expectation ends.
+ * Keeps the changes of the active node's conntrack expectations until the next batch, in which they follow the flows. An expectation whose
+ * master flow is not replicated yet waits here until that flow is, or until the expectation is gone.
  */
 export class ExpectationCapture {
   readonly #context: Context;
   readonly #isKnown: (master: FlowKeyFields) => boolean;
   readonly #probe = new FlowKeyProbe();
-  /** To be proposed. */
+  /** The changes for the next batch, by the expectation's key. */
   readonly #ready = new Map<string, Pending>();
-  /** By the key of the flow that they wait for. */
+  /** The expectations whose master flow is not replicated yet, by that flow's key. */
   readonly #waiting = new Map<string, Map<string, Pending>>();
-  /** How many wait. */
+  /** The number of expectations in `#waiting`. */
   waiting = 0;
 
   /** @param isKnown whether the flow is in the table, or on its way there */
@@ -36,17 +36,17 @@ export class ExpectationCapture {
     this.#context = context;
   }
 
-  /** Expectations that can be proposed. */
+  /** The number of changes for the next batch. */
   get ready(): number {
     return this.#ready.size;
   }
 
-  /** Whether something is expected of a flow that is not replicated yet. */
+  /** Whether this flow is not replicated yet and has an expectation. */
   isAwaited(flowKey: string): boolean {
     return this.#waiting.has(flowKey);
   }
 
-  /** A helper expects something. */
+  /** A helper has created the expectation. */
   made(expectation: ExpectationFields): void {
     const key = expectationKey(expectation);
     const isKnown = this.#isKnown(expectation.master);
@@ -62,11 +62,11 @@ export class ExpectationCapture {
     else this.#wait(key, pending);
   }
 
-  /** It has come, or is not expected any more. */
+  /** The kernel has removed the expectation: the expected flow has come, or it has expired or was deleted. */
   gone(expectation: ExpectationFields): void {
     const key = expectationKey(expectation);
     this.#waitNoMore(key, expectation.master);
-    // It goes with its flow, and nobody has heard of it if nobody has heard of the flow.
+    // The table keeps no expectation without its master flow, so there is nothing to delete in the log.
     if (!this.#isKnown(expectation.master)) this.#ready.delete(key);
     else {
       const record = new ExpectationRecord().copyFrom(expectation);
@@ -74,7 +74,7 @@ export class ExpectationCapture {
     }
   }
 
-  /** This flow is on its way into the table. */
+  /** This flow is on its way into the table, so its waiting expectations can be proposed. */
   admit(flowKey: string): void {
     const pending = this.#waiting.get(flowKey);
     if (pending === undefined) return;
@@ -83,7 +83,10 @@ export class ExpectationCapture {
     for (const [key, it] of pending) this.#ready.set(key, it);
   }
 
-  /** Writes what can be proposed and forgets it; what has lost its flow meanwhile has gone with it. */
+  /**
+   * Moves the ready changes into the batch. An expectation whose master flow was deleted meanwhile is skipped, because it goes with that
+   * flow.
+   */
   writeTo(writer: OperationWriter): void {
     for (const { record, isGone } of this.#ready.values()) {
       if (!this.#isKnown(record.master)) continue;

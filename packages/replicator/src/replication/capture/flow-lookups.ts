@@ -4,7 +4,10 @@ import type { GroupContext } from '../group-context.ts';
 
 type Context = Pick<GroupContext, 'clock' | 'counters' | 'dispatch' | 'kernel' | 'options'>;
 
-/** Flows whose events lack something that the log needs. They are looked up in batches, and a resync finds those beyond the limit. */
+/**
+ * Flows that must be read from the kernel, because their events lack attributes that the log needs. They are looked up in batches. Flows
+ * beyond `lookupsMax` are left to a resync.
+ */
 export class FlowLookups {
   readonly #context: Context;
   /** Oldest first. */
@@ -15,7 +18,7 @@ export class FlowLookups {
     this.#context = context;
   }
 
-  /** For how long the oldest has waited; 0 without one. */
+  /** How long the oldest look-up has been waiting; 0 if there is none. */
   get oldestMs(): number {
     const [oldest] = this.#waiting.values();
     return oldest ? this.#context.clock.nowMs() - oldest.sinceMs : 0;
@@ -27,7 +30,7 @@ export class FlowLookups {
     else this.#waiting.set(key.text(), { flow: copyOfFlow(flow), sinceMs: clock.nowMs() });
   }
 
-  /** An event has overtaken the flow's look-up. Without a key, all are forgotten. */
+  /** Cancels the flow's look-up, because a newer event has made its result obsolete. Without a key, all look-ups are cancelled. */
   forget(key?: FlowKeyProbe): void {
     if (key === undefined) this.#waiting.clear();
     else if (this.#waiting.size > 0) this.#waiting.delete(key.text());

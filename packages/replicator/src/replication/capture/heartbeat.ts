@@ -30,18 +30,21 @@ interface Context
   readonly capture: Capture;
 }
 
-/** The active node's entry in the log that shows that it runs, and whether the log has the flows of its kernel. */
+/**
+ * Proposes the active node's heartbeats. A heartbeat is a log entry that shows that the node runs, and whether the log has all flows of its
+ * kernel. A standby needs that report to become ready.
+ */
 export class Heartbeat {
   readonly #context: Context;
   readonly #source: () => HeartbeatSource;
   readonly #alarm: Alarm;
-  /** When the next one is due. */
+  /** When the next heartbeat is due. */
   #dueAtMs = 0;
-  /** The one that is due waits for the flows captured before this moment to be committed. */
+  /** The due heartbeat waits until the flows that were captured before this moment are committed. */
   #asOf: Moment | null = null;
-  /** The newest entry that asked for one. The applied index moves only after a run of entries. */
+  /** The newest log entry that asked for a heartbeat. It can be above `appliedIndex()`, which advances only after a run of entries. */
   #askedIndex = 0;
-  /** Capture has had every event from before this entry was applied. */
+  /** Capture has handled every kernel event from before the log entry with this index was applied. */
   #readIndex = 0;
   #isReading = false;
   #proposing = 0;
@@ -52,7 +55,7 @@ export class Heartbeat {
     this.#alarm = new Alarm(context.clock, () => this.check());
   }
 
-  /** Sends one if it is due. */
+  /** Sends a heartbeat if one is due. */
   check(): void {
     const { clock, consensus } = this.#context;
     const nowMs = clock.nowMs();
@@ -69,7 +72,7 @@ export class Heartbeat {
     if (consensus.isGuest || (isKnown && consensus.status().quorum)) this.send();
   }
 
-  /** A member waits for one, since the entry at this index. */
+  /** Makes a heartbeat due now, because a member has been waiting for one since the log entry at this index. */
   hurry(index: number = this.#askedIndex): void {
     this.#dueAtMs = 0;
     this.#asOf = null;
@@ -77,7 +80,7 @@ export class Heartbeat {
     this.check();
   }
 
-  /** Proposes one at once, if this node is active. */
+  /** Proposes a heartbeat at once, if this node is active. */
   send(): void {
     const { consensus, counters, clock, group, options } = this.#context;
     const source = this.#source();
@@ -135,7 +138,7 @@ export class Heartbeat {
     return isCommitted ? CaptureState.complete : CaptureState.unknown;
   }
 
-  /** A node whose storage has failed answers no Raft message. Only its heartbeats keep the leader from releasing its epoch. */
+  /** A node whose storage has failed (`isGuest`) answers no Raft message. Only frequent heartbeats keep the leader from releasing its epoch. */
   get #intervalMs(): number {
     const { aliveIntervalMs, holderLostMs } = this.#context.options.activity;
     return this.#context.consensus.isGuest ? holderLostMs / 3 : aliveIntervalMs;

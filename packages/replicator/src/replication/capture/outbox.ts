@@ -14,7 +14,7 @@ interface Batch {
   /** Until the batch is applied, the table does not know these flows. */
   readonly flows: PendingFlows;
   readonly madeAtMs: number;
-  /** `again`: a change of leader has dropped it, or it arrived after a gap. */
+  /** `again`: the batch has to be resent. A change of leader has dropped it, or it reached the log before an earlier batch. */
   state: 'queued' | 'sent' | 'again';
 }
 
@@ -25,12 +25,12 @@ type Context = Pick<
 
 /** The batches of this node's epoch that are not applied yet. They are numbered, and each is sent until this node applies it. */
 export class Outbox {
-  /** 0 while this node has none. */
+  /** The epoch in which this node writes; 0 while it has none. */
   epoch = 0;
   batches: Batch[] = [];
   lastProposed = 0;
   lastApplied = 0;
-  /** In all of `batches`. */
+  /** The number of flows in all of `batches`. */
   pendingFlows = 0;
   readonly #context: Context;
   readonly #onProgress: () => void;
@@ -39,7 +39,7 @@ export class Outbox {
   readonly #waiters: (() => void)[] = [];
   #isSubmitting = false;
 
-  /** @param onProgress a batch is applied */
+  /** @param onProgress called when a batch has been applied */
   constructor(context: Context, onProgress: () => void) {
     this.#context = context;
     this.#onProgress = onProgress;
@@ -84,7 +84,7 @@ export class Outbox {
     return this.#spare.pop() ?? new PendingFlows();
   }
 
-  /** What the newest batch that names the flow does with it. */
+  /** The flow's `PendingKind` in the newest batch that has it; 0 if no batch has. */
   kindOf(probe: FlowKeyProbe): number {
     let kind: number = PendingKind.cancelled;
     for (let at = this.batches.length - 1; at >= 0 && kind === PendingKind.cancelled; at -= 1)
@@ -107,7 +107,7 @@ export class Outbox {
     for (const wake of this.#waiters.splice(0)) wake();
   }
 
-  /** Nothing will follow, so no batch waits for its turn. */
+  /** Sends all waiting batches at once, even beyond `batchesInFlightMax`. It is for the last batches of an epoch. */
   sendAll(): void {
     this.#sendEach('again');
     this.#sendEach('queued');
@@ -120,7 +120,7 @@ export class Outbox {
   #send(batch: Batch): void {
     const { consensus } = this.#context;
     if (consensus.isGuest) void this.#submitInTurn();
-    // Without a leader it would only be rejected again.
+    // Without a leader, the batch would only be rejected again.
     else if (batch.state === 'again' && consensus.status().leader === null) this.#sendLater(batch);
     else {
       batch.state = 'sent';
@@ -133,7 +133,7 @@ export class Outbox {
   #onOutcome(batch: Batch, outcome: Outcome): void {
     if (outcome.kind === 'accepted' || !this.batches.includes(batch)) return;
     if (outcome.kind === 'refused' && outcome.reason === 'gap') this.#sendLater(batch);
-    // The epoch is over. Or it is a duplicate that this node never applied, so another run has used its number.
+    // The epoch is over. Or the log reports a duplicate that this node never applied, so another run of capture has used the batch's number.
     else this.loseSequence();
   }
 
@@ -144,8 +144,8 @@ export class Outbox {
   }
 
   /**
-   * This node's storage has failed, so it applies nothing, and a batch has arrived when the leader has it. They go one by one, because
-   * nobody would report that one has overtaken another and was refused.
+   * Sends the batches of a node whose storage has failed. It applies no entries, so a batch counts as done when the leader has appended it.
+   * Batches go one by one, because this node would not learn that one had overtaken another and was refused.
    */
   async #submitInTurn(): Promise<void> {
     if (this.#isSubmitting) return;

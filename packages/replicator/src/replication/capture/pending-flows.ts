@@ -10,7 +10,10 @@ import {
 } from '@raftwall/flow-table';
 import { mergeFlow } from '../flows/merge-flow.ts';
 
-/** What a window knows of a flow. `replace` is a delete and a create of the same tuple: two flows, nothing merged (K2). */
+/**
+ * A flow's pending operation. `touch` changes only the timeout. `replace` is a delete and then a create of the same tuple: these are two
+ * connections, so their attributes are not merged (rule K2).
+ */
 export const PendingKind = {
   cancelled: 0,
   create: 1,
@@ -20,7 +23,7 @@ export const PendingKind = {
   touch: 5,
 } as const;
 
-/** What is packed for each kind; the delete of a `replace` is added when it is written. */
+/** The operation that a cell stores for each kind. The delete of a `replace` is added by `writeTo`. */
 const operationOf: Readonly<Record<number, OperationKind>> = {
   [PendingKind.create]: OperationKind.create,
   [PendingKind.update]: OperationKind.update,
@@ -38,9 +41,9 @@ const unpacked = new FlowRecord();
 export class PendingFlows {
   #cells = new OperationCells();
   #kinds = new Uint8Array(64);
-  /** Those that each cell's operation carries. */
+  /** The `FlowAttribute` bits that each cell's operation carries. */
   #attributes = new Uint16Array(64);
-  /** Of the connection that each cell creates; 0 if it creates none, or the other firewalls do not know of it. */
+  /** The generation of the connection that each cell creates. 0 if the cell creates none, or the other firewalls do not have it yet. */
   #generations = new Float64Array(64);
   #keys = new Uint32Array(64 * PROBE_WORDS_MAX);
   /** Open addressing: cell number + 1, 0 for a free place; at most half full. */
@@ -77,7 +80,7 @@ export class PendingFlows {
     return this.#kinds[cell]!;
   }
 
-  /** The flow's values are these and nothing of what was known before. @returns its cell */
+  /** Sets the flow's operation. Unlike `merge`, it keeps nothing of an earlier one. @returns the flow's cell */
   put(probe: FlowKeyProbe, kind: number, flow: FlowFields, generation = 0): number {
     const known = this.find(probe);
     const cell = known < 0 ? this.#claim(probe) : known;
@@ -86,7 +89,7 @@ export class PendingFlows {
     return cell;
   }
 
-  /** Takes over the attributes that `flow` carries and keeps the others; most events say all that those before did. */
+  /** Takes over the attributes that `flow` carries and keeps the others. Most events carry all earlier attributes, and need no unpacking. */
   merge(cell: number, probe: FlowKeyProbe, flow: FlowFields): void {
     const kind = this.#kinds[cell] === PendingKind.touch ? PendingKind.update : this.#kinds[cell]!;
     const isWhole = (this.#attributes[cell]! & ~flow.attributes) === 0;
@@ -103,7 +106,7 @@ export class PendingFlows {
     return unpacked;
   }
 
-  /** The cell loses the generation by which the other firewalls know its connection. @returns that, or 0 */
+  /** Removes the connection's generation from the cell. @returns that generation, or 0 if the cell had none */
   takeGeneration(cell: number): number {
     const generation = this.#generations[cell]!;
     this.#generations[cell] = 0;
@@ -114,7 +117,12 @@ export class PendingFlows {
     this.#setKind(cell, PendingKind.cancelled);
   }
 
-  /** The other firewalls keep a generation until the log has it, so its create stays before the delete. @returns whether the cell has one */
+  /**
+   * Deletes a connection whose create is still in this cell. The other firewalls already have it as a pending record, and keep that until
+   * the log has its generation. So the batch gets both the create and the delete.
+   *
+   * @returns false if the cell has no generation, and is unchanged
+   */
   endAnnounced(cell: number): boolean {
     if (this.#generations[cell] === 0) return false;
     this.#setKind(cell, PendingKind.delete);
@@ -139,7 +147,7 @@ export class PendingFlows {
     return new Uint8Array(generations.buffer, 0, 8 * (creates + more.length));
   }
 
-  /** Takes the cells of a window that is written: of a batch that waits for the log only keys and kinds are asked any more. */
+  /** Takes over the cell storage of a window that has been written into a batch. That window is only asked for keys and kinds from now on. */
   takeCells(written: PendingFlows): void {
     [this.#cells, written.#cells] = [written.#cells, this.#cells];
   }

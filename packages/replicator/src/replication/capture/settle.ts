@@ -12,7 +12,7 @@ export async function settle(
   timeoutMs: number,
   readSilentChanges: () => Promise<void>,
 ): Promise<boolean> {
-  // The kernel's word may be lost with events when its buffer is full, or not be had at all: what is known here is settled then.
+  // `caughtUp` may fail, or never resolve if the event socket overruns. Then only the changes that are already known are committed.
   const caughtUp = kernel
     .caughtUp()
     .then(readSilentChanges)
@@ -20,7 +20,7 @@ export async function settle(
   await Promise.race([caughtUp, pause(clock, timeoutMs)]);
   const sinceMs = clock.nowMs();
   const isSettled = (): boolean => {
-    // Again and again: a batch that a disk holds up is not to hold up the next one, behind which another node may activate.
+    // Flush at every poll. A batch that waits for a slow disk must not delay the next one, or another node's activation may come first.
     capture.flushAll();
     return capture.oldestUncommittedMs < clock.nowMs() - sinceMs;
   };

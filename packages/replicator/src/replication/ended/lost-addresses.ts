@@ -3,10 +3,13 @@ import { formatAddress, parseAddress } from '../../base/address.ts';
 import type { Clock } from '../../base/ports.ts';
 import { WaitingList } from '../../base/waiting-list.ts';
 
-/** Beyond it the oldest are forgotten. */
+/** Beyond this number, the oldest addresses are forgotten. */
 const addressesMax = 65_536;
 
-/** The addresses that have just left the active node. The kernel destroys masqueraded flows with them, and those may go on through another firewall. */
+/**
+ * The addresses that were just removed from the active node. The kernel destroys the flows that are masqueraded to them, but those flows
+ * may go on through another firewall.
+ */
 export class LostAddresses {
   readonly #clock: Clock;
   readonly #addresses: WaitingList<null>;
@@ -17,7 +20,7 @@ export class LostAddresses {
     this.#addresses = new WaitingList(keptMs, addressesMax, clock);
   }
 
-  /** A VIP of the group is among them, so the traffic may be moving. */
+  /** Whether a VIP of the group is among the lost addresses. The traffic may then be moving to another firewall. */
   get hasVip(): boolean {
     return this.#clock.nowMs() < this.#vipLostAtMs + this.#addresses.waitMs;
   }

@@ -1,10 +1,13 @@
 import { isWitness } from '../../cluster/log/cluster-state.ts';
 import type { RevokedContext } from './revoked-context.ts';
 
-/** A standby repeats a record for a minute at most, and its next resync reports the entry. */
+/**
+ * How long a revoked key is kept once all firewalls are in sync. Until then a standby may still offer the deleted flow: it repeats a
+ * pending record for up to a minute, and its next resync reports the entry.
+ */
 const keptMs = 120_000;
 
-/** Decides when the active node no longer needs a group's revoked keys. A standby hands them over. */
+/** Decides when the active node may forget a group's `RevokedKeys`. On a standby, `RevokedHandOver` does that. */
 export class RevokedExpiry {
   readonly #context: RevokedContext;
   /** The last time at which a firewall may have missed a delete. */

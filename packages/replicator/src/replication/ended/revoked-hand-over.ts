@@ -8,7 +8,7 @@ import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
 
 import type { RevokedContext } from './revoked-context.ts';
 
-/** The rows, and a log index at which each was still that of a deleted connection. */
+/** Asks the active node to delete these rows. At the log index, each row was still that of the deleted connection. */
 type Request = [index: number, rows: Uint8Array];
 
 /** The longest wait for readiness. It is limited because a drained standby, for example, never becomes ready. */
@@ -17,7 +17,7 @@ const readyMs = 10_000;
 const recordsMs = 2_000;
 const commitMs = 3_000;
 const retryMs = 1_000;
-/** The active node refuses until its first resync has ended. */
+/** The request is repeated, because the active node refuses it until its first resync has ended. */
 const triesMax = 60;
 const pageRows = 250;
 const sliceMs = 2;
@@ -122,7 +122,11 @@ export class RevokedHandOver {
     if (page.rows.length > 0) yield page;
   }
 
-  /** On the active node. A row that has changed since the request may be of the tuple's next connection. @returns whether none is left */
+  /**
+   * Serves a request on the active node. A row that has changed since the request's index may be of the tuple's next connection, and stays.
+   *
+   * @returns whether all the requested rows are gone
+   */
   async #delete([index, rows]: Request): Promise<boolean> {
     const { table, kernel, capture, domain, revoked, logger, hasGap } = this.#context;
     if (!capture.running || hasGap()) return false;

@@ -12,7 +12,7 @@ export interface RevokedKeysContext
   extends Pick<NodeContext, 'appliedIndex' | 'clock' | 'state' | 'table'> {
   readonly options: ReplicatorOptions;
   readonly dataThread: DataThreadClient;
-  /** A running dump may still show the flow. */
+  /** Tells the resync of the delete, because a running dump may still show the flow. */
   readonly onRevoked: (flow: FlowFields) => void;
 }
 
@@ -22,7 +22,7 @@ interface Delete {
   /** The applied index at that time, and the generation of the key's row, or 0. */
   readonly index: number;
   readonly generation: number;
-  /** The key is from an earlier run, which may have ended before it could store that the tuple is in use again. */
+  /** The key was loaded from disk. The daemon may have exited before it could store that the tuple is in use again. */
   readonly isLoaded: boolean;
 }
 
@@ -30,8 +30,8 @@ interface Delete {
 const keysMax = 131_072;
 
 /**
- * The keys of the connections that a program or an operator has deleted on this MASTER, until every firewall has followed. Only this
- * kernel's own packets may bring such a key back. No row, no other firewall and no restore may.
+ * The keys of the connections that a program or an operator has deleted on this MASTER. They are kept until every firewall has deleted its
+ * copy. Only packets through this kernel may bring such a key back: a row, another firewall or a restore must not.
  */
 export class RevokedKeys {
   /** Gets each change that has to reach the disk. */
@@ -40,7 +40,7 @@ export class RevokedKeys {
   readonly #probe = new FlowKeyProbe();
   /** Oldest first. */
   readonly #keys = new Map<string, Delete>();
-  /** The data thread has a copy of the keys. */
+  /** The changes that are still to be sent to the data thread, which has a copy of the keys. */
   readonly #unposted: KeyChange[] = [];
 
   constructor(context: RevokedKeysContext) {
@@ -63,7 +63,10 @@ export class RevokedKeys {
     return this.#keys.size > 0 && this.#keys.has(this.#probe.set(flow).text());
   }
 
-  /** Whether the row is of a deleted connection. Where another kernel is authoritative, a revoked key may have the tuple's next one. */
+  /**
+   * Whether the row is of a deleted connection. While another node is active, a revoked key's row may be the tuple's next connection
+   * instead.
+   */
   hasRow(slot: number): boolean {
     const { table } = this.#context;
     if (this.#keys.size === 0) return false;
@@ -72,7 +75,8 @@ export class RevokedKeys {
     if (table.localIndex(slot) <= known.index) return true;
     const generation = table.generation(slot);
     if (generation === 0) return false;
-    // The row is another node's copy of the deleted connection. For a later connection in this kernel, the key would have been forgotten.
+    // A row that was committed after the delete is still the deleted connection if it has the same generation. The same holds if this node
+    // assigned its generation, because a later connection in this kernel would have removed the key.
     return generation === known.generation || (!known.isLoaded && this.#isOwn(generation));
   }
 
@@ -83,7 +87,7 @@ export class RevokedKeys {
     return slot >= 0 && this.hasRow(slot) ? slot : -1;
   }
 
-  /** The kernel has deleted the flow. */
+  /** Revokes the key of a flow that was deleted in this kernel. An unreplied or closed flow without a row needs none. */
   add(flow: FlowFields): void {
     const { table, appliedIndex, onRevoked } = this.#context;
     const slot = table.findProbe(this.#probe.set(flow));
@@ -101,12 +105,12 @@ export class RevokedKeys {
     this.#remember(key, { index, generation: 0, isLoaded: true });
   }
 
-  /** The kernel has the tuple's next connection. */
+  /** Forgets the key, because the kernel has a new connection with this tuple. */
   forget(flow: FlowFields): void {
     if (this.has(flow)) this.#forget(this.#probe.text());
   }
 
-  /** No firewall has the connections that were deleted until then. */
+  /** Forgets the keys that were revoked up to this time, once they are no longer needed. */
   forgetUntil(atMs: number): void {
     for (const [key, known] of this.#keys) {
       if (known.atMs > atMs) return;
@@ -132,7 +136,7 @@ export class RevokedKeys {
     this.onChange([key, false]);
   }
 
-  /** Many at once, because each walk of a Map first passes its deleted keys. */
+  /** Drops many keys at once, because each new iteration of a Map first has to skip its deleted keys. */
   #dropOldest(): void {
     for (const key of this.#keys.keys()) {
       if (this.#keys.size <= keysMax - 4_096) return;

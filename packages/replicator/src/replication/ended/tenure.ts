@@ -19,16 +19,17 @@ export interface TenureContext
 }
 
 /**
- * The time from the moment when a kernel has been filled until the traffic leaves it. A row enters the kernel once in a tenure, so a flow
- * that the kernel had and now lacks has ended. A restart of the daemon, a new epoch or a lost quorum changes nothing.
+ * A tenure is the time from when a MASTER's kernel has been filled from the table until the traffic leaves it. Each row is written to the
+ * kernel only once in a tenure, so a flow that the kernel had and now lacks has ended, and must not be restored. A restart of the daemon, a
+ * new epoch or a lost quorum does not end a tenure.
  */
 export class Tenure {
   /** null outside a tenure. It is replaced at each change. */
   record: TenureRecord | null = null;
-  /** It began before the daemon started. */
+  /** Whether the tenure began before this daemon started. */
   isResumed = false;
   readonly #context: TenureContext;
-  /** The earlier run has left no record, as a release before 0.5.0 does. Then only the log can show a tenure. */
+  /** The daemon's previous run has stored no record, as releases before 0.5.0 do not. Then only the log can show a tenure (`inferFrom`). */
   #isUnrecorded = true;
   #vipsAtStart: readonly string[] | null = null;
 
@@ -40,12 +41,12 @@ export class Tenure {
     return this.record !== null;
   }
 
-  /** No other kernel has been authoritative in it. */
+  /** Whether a tenure is running, and no other node has become active during it. */
   get isUnrivaled(): boolean {
     return this.isRunning && !this.#hadRival;
   }
 
-  /** Whether `record` is worth storing. */
+  /** Whether `record` is worth storing. It is not while it is only inferred from the log, or may yet be. */
   get isKnown(): boolean {
     return !this.#isUnrecorded;
   }
@@ -61,7 +62,12 @@ export class Tenure {
     this.#resume(record);
   }
 
-  /** The log has accepted this node's activation. @param before the group's previous epoch */
+  /**
+   * The log has accepted this node's activation. If no record was stored, a tenure is assumed when this same kernel was authoritative
+   * before.
+   *
+   * @param before the group's state in the previous epoch
+   */
   inferFrom(before: GroupState, index: number): void {
     const { node, kernelIncarnation } = this.#context.options;
     const wasAuthoritative =
@@ -72,10 +78,10 @@ export class Tenure {
   }
 
   /**
-   * Call it before the kernel is filled.
+   * Prepares a tenure. Call it before the kernel is filled from the table.
    *
    * @param ownsEpoch whether this kernel is about to write the present epoch
-   * @returns the way to begin the tenure afterwards, which fails if a VIP has left meanwhile
+   * @returns a function that begins the tenure once the kernel is filled. No tenure results if a VIP has left meanwhile.
    */
   prepare(ownsEpoch: boolean): () => void {
     const { vipStamps, appliedIndex } = this.#context;
@@ -91,11 +97,12 @@ export class Tenure {
     };
   }
 
-  /** A restore has given the kernel those of the covered rows that are still open. The VIPs may be yet to come. */
+  /** Begins a tenure for the restore at boot, which writes only those covered rows that are still open. The VIPs may not have arrived yet. */
   beginRestored({ sinceIndex, filledIndex }: Omit<TenureRecord, 'vips'>): void {
     this.#isUnrecorded = false;
     this.#set({ sinceIndex, filledIndex, vips: this.#context.vipStamps() });
-    // The others stay ended also if this tenure does not last, as when VRRP first chooses another firewall.
+    // The covered rows that were not restored are flagged as ended. That holds even if this tenure does not last, as when VRRP first chooses
+    // another firewall.
     this.flagRows(true);
   }
 
@@ -134,9 +141,10 @@ export class Tenure {
   }
 
   /**
-   * Flags the covered rows as being in the kernel, after a start, a restore or a snapshot. A scan then finds those that have ended.
+   * After a start, a restore or a snapshot, the rows have no flags. This flags the rows that the tenure covers as being in the kernel, so
+   * that a scan takes a missing entry for an ended flow.
    *
-   * @param haveEnded the rows that are not known to be in the kernel have ended
+   * @param haveEnded whether to flag them as ended at once. Rows that are known to be in the kernel are left alone.
    */
   flagRows(haveEnded = false): void {
     const { table, isOwnRow } = this.#context;
@@ -148,7 +156,10 @@ export class Tenure {
     });
   }
 
-  /** Whether a flow that the kernel had and now lacks has ended. In a split brain, a stream expires here while it passes the other MASTER. */
+  /**
+   * Whether a flow that the kernel had and now lacks has ended. Except for TCP, that is unknown after a split brain: the flow may have
+   * expired here while its packets passed the other MASTER.
+   */
   hasEnded({ protocol }: FlowFields): boolean {
     return protocol === Protocol.tcp ? this.isRunning : this.isUnrivaled;
   }
@@ -180,7 +191,7 @@ export class Tenure {
   }
 }
 
-/** The kernel deletes masqueraded flows with a VIP. One that has left and returned has a new creation time. */
+/** Whether a VIP has left, which makes the kernel delete its masqueraded flows. A VIP that has left and returned has a new creation time. */
 function hasLostAny(before: readonly string[], now: readonly string[] | null): boolean {
   const present = new Set(now);
   return now === null || before.some((it) => !present.has(it));

@@ -69,7 +69,10 @@ export class KernelEvents {
     this.#context = context;
   }
 
-  /** @param generation the value of the `DataEvent` */
+  /**
+   * @param generation the connection's generation if the event opens one for the log, `withheld` if the log must ignore the event, or else
+   * 0
+   */
   handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
     // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
     if (entry.status & ConntrackStatus.natClash) return;
@@ -110,7 +113,10 @@ export class KernelEvents {
     return true;
   }
 
-  /** Until its first resync, a MASTER's timeouts lack the packets that have passed other firewalls. */
+  /**
+   * Whether the entry has expired here although the flow goes on. Until its first resync, a new MASTER's timeouts do not reflect the
+   * packets that have passed other firewalls.
+   */
   #hasExpiredEarly(entry: FlowFields, portId: number): boolean {
     const { table, applier, hasGap } = this.#context;
     if (applier.mode !== 'addOnly' && !hasGap()) return false;
@@ -119,7 +125,7 @@ export class KernelEvents {
     return slot >= 0 && isRenewedElsewhere(this.#row);
   }
 
-  /** An event of the data thread itself. */
+  /** Handles a `DataEvent` that comes from the data thread itself, and not from the kernel. */
   handleRecord(kind: number, flow: FlowFields, value: number): void {
     const { capture, resync, sync, applier, domain } = this.#context;
     if (kind !== DataEvent.ended) resync.noteEvent(flow);
@@ -139,7 +145,10 @@ export class KernelEvents {
     else capture.adopt(flow);
   }
 
-  /** The entry may have kept the tuple's next connection from the kernel. A running resync now skips that row. */
+  /**
+   * The data thread has deleted this entry, because another flow needs one of its tuples. If the key's row has other NAT, it is the tuple's
+   * next connection, which this entry may have blocked. It is queued here, because a running resync skips a flow that has had an event.
+   */
   #onDisplaced(entry: FlowFields): void {
     const { table, applier } = this.#context;
     const slot = table.find(entry);
@@ -149,11 +158,16 @@ export class KernelEvents {
     if (!sameReply(this.#row, entry)) applier.enqueue(slot);
   }
 
-  /** The rows that have the flow's tuples were kept from the kernel. */
+  /**
+   * The flow's pending record will not be committed. It has kept the rows with its tuples out of the kernel, so those rows are queued
+   * again.
+   *
+   * @param result the value of `DataEvent.dropped`: not 0 if the flow's entry has lost a conflict with another flow
+   */
   #onDropped(flow: FlowFields, result: number): void {
     const { table, applier, forwarders } = this.#context;
     if (!isClosedTcp(flow)) this.#context.resync.pace.requireFull();
-    // This kernel has seen it close.
+    // This kernel has seen the connection close, so its row must not bring it back.
     if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
     if (result !== 0 && applier.mode === 'standby') applier.end(flow, Reason.revoked);
     if (result > 0 && result !== WriteResult.revoked) forwarders.announce(result);
@@ -164,7 +178,7 @@ export class KernelEvents {
     }
   }
 
-  /** What helpers expect, between the events of the batch that is being handled. */
+  /** Handles an event of a conntrack expectation. These come in order with the events of flows. */
   handleExpectation(kind: number, expectation: ExpectationFields): void {
     const { capture, applier, ownerChanges } = this.#context;
     if (capture.running) capture.handleExpectation(kind, expectation);
@@ -188,13 +202,16 @@ export class KernelEvents {
     if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored', entry);
     table.read(slot, this.#row);
     const hasExpired = isClosedTcp(this.#row) && !outlives(this.#row);
-    // A SYN has ended it, or its own time.
+    // A closed connection is not created again if its entry has expired, or if the next connection's SYN may have replaced it.
     const isOver =
       portId === 0 && isClosedTcp(entry) && (hasExpired || this.#context.isForwarding());
     if (!isReplicated && !isOver) applier.enqueue(slot);
   }
 
-  /** A MASTER keeps the entry of a tuple's earlier connection until the row of the next one has replaced it. */
+  /**
+   * Whether the destroyed entry was the row's own connection. It may be the tuple's earlier one, whose entry a MASTER keeps until the new
+   * row has replaced it.
+   */
   #isOfRow(entry: FlowFields, slot: number): boolean {
     const { table } = this.#context;
     const flags = table.localFlags(slot);

@@ -5,7 +5,7 @@ import { hasMark, ReplicationRules } from './replication-rules.ts';
 
 const { seenReply, assured } = ConntrackStatus;
 
-/** Their first packets come in pairs anyway, so an unanswered repetition does not show that the flow lasts. */
+/** The protocols that begin with a handshake. They retransmit an unanswered first packet, so a second packet does not show a one-way stream. */
 export const handshakeProtocols: ReadonlySet<number> = new Set([
   Protocol.tcp,
   Protocol.dccp,
@@ -15,14 +15,15 @@ export const handshakeProtocols: ReadonlySet<number> = new Set([
 export type AdmissionFilter = Pick<CaptureOptions, 'tcpStates' | 'marks'>;
 
 /**
- * When a flow of the domain becomes worth replicating. Unlike the domain this looks at what changes in a flow's life: once
- * admitted it stays replicated to its end, whatever becomes of its state and mark.
+ * Decides from when a flow that passes the replication filter (`Domain`) is replicated, which is called its admission. Unlike that filter,
+ * it checks what changes in a flow's life: status, TCP state and mark. An admitted flow stays replicated until its end, whatever they
+ * become.
  */
 export class Admission {
   readonly rules: ReplicationRules;
   readonly #admit: Admit;
   #marks: CaptureOptions['marks'] = [];
-  /** TCP states that admit; null for all. */
+  /** The TCP states in which a flow is admitted; null for all. */
   #tcpStates: ReadonlySet<number> | null = null;
 
   constructor(
@@ -39,28 +40,34 @@ export class Admission {
     this.#tcpStates = options.tcpStates.length === 0 ? null : new Set(options.tcpStates);
   }
 
-  /** Whether a flow that nobody answers is admitted once a later packet has shown that it lasts (rule K4). */
+  /** Whether an unreplied flow is admitted once a later packet shows that it is a one-way stream, and not part of a flood (rule K4). */
   get admitsUnreplied(): boolean {
     return this.#admit === 'replied';
   }
 
-  /** Whether the flow passes the filter and has shown what it must have shown (rule K4). */
+  /** Whether the flow is to be replicated now: it `passes`, and has the status that `admit` requires, by default a reply (rule K4). */
   isAdmitted(flow: FlowFields): boolean {
     if (this.isSync(flow)) return (flow.status & seenReply) !== 0;
     return this.#hasShown(flow) && this.passes(flow);
   }
 
-  /** Whether a flow that nobody answers is admitted, now that a later packet has shown that it lasts. */
+  /** Whether this unreplied flow may be admitted as a one-way stream. The caller checks that it has had a later packet. */
   isAdmittedOneWay(flow: FlowFields): boolean {
     return this.admitsUnreplied && !handshakeProtocols.has(flow.protocol) && this.passes(flow);
   }
 
-  /** Such a flow is admitted with its first reply, whatever the status and TCP state that others need. */
+  /**
+   * Whether the flow is in the mode `sync`. It is then admitted at its first reply, whatever `admit` and `tcpStates` require of other
+   * flows.
+   */
   isSync(flow: FlowFields): boolean {
     return this.rules.hasSync && this.rules.of(flow).mode === 'sync' && this.#passesMarks(flow);
   }
 
-  /** Whether the flow's state, mark and mode pass the filter; a TCP flow whose state is not told does not if states are named. */
+  /**
+   * Whether the flow's TCP state, mark and replication mode allow its admission. If states are configured, a TCP flow with an unknown state
+   * fails.
+   */
   passes(flow: FlowFields): boolean {
     if (this.#tcpStates !== null && flow.protocol === Protocol.tcp) {
       const isTold = (flow.attributes & FlowAttribute.tcp) !== 0;

@@ -15,7 +15,10 @@ export type FilterReason =
   | 'address-not-selected'
   | 'zone-not-selected';
 
-/** Wider: flows with NAT to an address of this firewall pass now. Narrower: a known address belongs to one firewall now. */
+/**
+ * How new address roles have changed the filter. `isWider`: flows with NAT to an address of this firewall pass now. `isNarrower`: a known
+ * address now belongs to one firewall alone, so flows with NAT to it no longer pass.
+ */
 export interface FilterChange {
   readonly isWider: boolean;
   readonly isNarrower: boolean;
@@ -42,9 +45,9 @@ export class Domain {
   readonly #protocols = new Uint8Array(256);
   #ignored = new PrefixSet();
   #ignoredEndpoints = new PrefixSet();
-  /** Null: every address will do. */
+  /** Only flows with an address in these prefixes pass; null if all do. */
   #wanted: readonly Prefix[] | null = null;
-  /** Null: every zone will do. */
+  /** Only flows in these zones pass; null if all do. */
   #zones: ReadonlySet<number> | null = null;
   #roles: AddressRoles | null = null;
   #firewalls = new PrefixSet();
@@ -52,7 +55,7 @@ export class Domain {
   #exclusiveElsewhere = new PrefixSet();
   #local = new PrefixSet();
   #vips = new PrefixSet();
-  /** The addresses that may exclude a flow. Most flows have none. */
+  /** All addresses that can exclude a flow, in one set. Most flows have none of them, and skip the separate checks. */
   #named = new PrefixSet();
   #partialVips: PrefixSet | null = null;
 
@@ -72,7 +75,7 @@ export class Domain {
     this.setAddressRoles(roles);
   }
 
-  /** Flows that no longer pass are left alone in every kernel. */
+  /** Replaces the configured filter. Flows that no longer pass are left alone in every kernel. */
   setFilter(options: FilterOptions): void {
     this.#protocols.fill(0);
     for (const protocol of options.protocols) this.#protocols[protocol] = 1;
@@ -90,7 +93,7 @@ export class Domain {
     this.setAddressRoles({ all, exclusive: all, local: all });
   }
 
-  /** Virtual IPs belong to no firewall, and the members' listen addresses always do. */
+  /** Sets which addresses belong to the firewalls. Whatever `roles` has, VIPs belong to none, and the members' listen addresses always do. */
   setAddressRoles(roles: AddressRoles): FilterChange {
     const before = this.#roles;
     const { all, exclusive, local } = roles;
@@ -141,8 +144,8 @@ export class Domain {
   }
 
   /**
-   * Why a flow of the own group is outside: the configured filter, or an address that a member has. null: it is inside, or another
-   * group's.
+   * Why a flow of this traffic group is excluded: by the configured `filter`, or by an `address` of a firewall. null if it passes, or is of
+   * another group.
    */
   exclusion(flow: FlowFields): 'filter' | 'address' | null {
     const reason = this.#isInGroup(flow) ? this.reasonAgainst(flow) : null;
@@ -168,7 +171,7 @@ export class Domain {
     return !hasEndpoint(flow, this.#local);
   }
 
-  /** Whether NAT has turned another host's flow to a third one into a flow to this firewall. */
+  /** Whether NAT has redirected the flow to this firewall, although its client addressed another host. */
   isRedirected(flow: FlowFields): boolean {
     return this.#isFromClient(flow) && !this.#local.has(flow.family, flow.originalDestination);
   }
@@ -195,7 +198,7 @@ function hasEndpoint(flow: FlowFields, set: PrefixSet): boolean {
   return set.has(flow.family, flow.originalSource) || set.has(flow.family, flow.replySource);
 }
 
-/** For a flow without an endpoint in the set, this means that one of its NAT addresses is in it. */
+/** Whether the destination of either tuple is in the set. For a flow without an endpoint in the set, that is one of its NAT addresses. */
 function hasDestination(flow: FlowFields, set: PrefixSet): boolean {
   const { family } = flow;
   return set.has(family, flow.originalDestination) || set.has(family, flow.replyDestination);

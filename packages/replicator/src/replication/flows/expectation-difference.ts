@@ -5,7 +5,7 @@ import { ExpectationFlag } from '@raftwall/netlink/constants';
 /** How a kernel's expectation differs from its row. `longer` and `shorter` concern only the remaining time. */
 export type ExpectationDifference = 'missing' | 'extra' | 'different' | 'longer' | 'shorter';
 
-/** Timeouts are whole seconds, and commits and dumps take time. */
+/** Timeouts that differ by no more than this count as equal. They are whole seconds, and commits and dumps take time. */
 const toleranceSeconds = 5;
 
 /** @param row with the time that remains now */
@@ -21,7 +21,7 @@ export function expectationDifference(
   return gainedSeconds > 0 ? 'longer' : 'shorter';
 }
 
-/** Some kernels send the event of an expiry much later. */
+/** Whether the kernel may lack the expectation only because it has expired. Some kernels send the event of an expiry much later. */
 export function mayHaveExpired(row: ExpectationFields): boolean {
   return row.timeoutSeconds <= toleranceSeconds;
 }
@@ -34,7 +34,7 @@ export function isPermanent({ flags }: ExpectationFields): boolean {
   return (flags & ExpectationFlag.permanent) !== 0;
 }
 
-/** All but key, timeout and helper. The helper is the master's, and is compared with that flow. */
+/** The fields to compare: all but key, timeout and helper. The helper is the master flow's, and is compared with that flow. */
 function effectOf(it: ExpectationFields): readonly unknown[] {
   const nat = it.natDirection < 0 ? [] : [it.natDirection, it.natSource, it.natL4];
   const mask = [it.maskSource, it.maskDestination, it.maskL4];

@@ -4,7 +4,7 @@ import { stageOf } from './flow-progress.ts';
 import { copyOfFlow } from './packed-flows.ts';
 import { checksWindows, isReplied } from './tcp-tracking.ts';
 
-/** Whether packets have made the entry, and no reply has passed. An entry that raftwall wrote is excused from the window check. */
+/** Whether packets through this kernel have made the entry, and no reply has passed. A TCP entry that raftwall wrote has `be_liberal`. */
 export function isBegunHere(entry: FlowFields): boolean {
   return !isReplied(entry) && (stageOf(entry) === TcpState.none || checksWindows(entry));
 }

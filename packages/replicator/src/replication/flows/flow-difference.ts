@@ -3,12 +3,12 @@ import { ConntrackStatus, Protocol } from '@raftwall/netlink/constants';
 import { markOf, sameReply } from './flow-place.ts';
 import { isOffloaded } from './offload.ts';
 
-/** What a kernel says of a flow's traffic. */
+/** The status bits that are compared: those that the flow's packets set. */
 const comparedStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
 
 type Same = (left: FlowFields, right: FlowFields) => boolean;
 
-/** Rare attributes that both sides may have in different values; translation and times are compared elsewhere. */
+/** How to compare the rare attributes, if both sides have them. NAT and timeouts are compared elsewhere. */
 const comparisons: readonly (readonly [number, Same])[] = [
   [FlowAttribute.sctp, sameSctp],
   [FlowAttribute.dccp, (a, b) => a.dccpState === b.dccpState && a.dccpRole === b.dccpRole],
@@ -26,7 +26,7 @@ const comparisons: readonly (readonly [number, Same])[] = [
 
 const rare = comparisons.reduce((all, [attribute]) => all | attribute, 0);
 
-/** What only the kernel that saw the flow's packets can know: a row without it has missed something. */
+/** The attributes that only the kernel that sees the flow's packets can know. A row that lacks one of its entry's has missed an update. */
 const learnt =
   FlowAttribute.tcp |
   FlowAttribute.labels |
@@ -35,10 +35,10 @@ const learnt =
   FlowAttribute.synproxy;
 
 /**
- * Attributes in which the side to be repaired differs from the truth, times and translation apart. Status bits can only be
- * added: a kernel takes none back, and a row's own bits come from a kernel.
+ * The attributes in which the row and the entry differ, apart from timeout and NAT. A status bit counts only if the side to be repaired
+ * lacks it: a kernel never clears these bits, and a row has its bits from a kernel.
  *
- * @param truth which side is right; `none` is compared as `table`.
+ * @param truth which side is authoritative; `none` is compared as `table`.
  * @returns `FlowAttribute` bits.
  */
 export function flowDifference(
@@ -58,7 +58,7 @@ export function flowDifference(
   return set;
 }
 
-/** The same, or only `FlowAttribute.reply` if the entry has other NAT. */
+/** Like `flowDifference`, but just `FlowAttribute.reply` if the entry has other NAT than the row. */
 export function entryDifference(
   truth: 'kernel' | 'table' | 'none',
   row: FlowFields,
@@ -76,8 +76,8 @@ function rareDifference(both: number, row: FlowFields, entry: FlowFields): numbe
 }
 
 /**
- * Whether the flow has gone into a flowtable or come out of it, of which no event tells: then its timeout means nothing any more,
- * or does again. That of TCP goes by its state.
+ * Whether the flow has entered or left a flowtable, which causes no event. Its timeout is valid only outside a flowtable, so the row has to
+ * follow. TCP does not count, because its timeout follows from its state.
  */
 function hasMovedPath(row: FlowFields, entry: FlowFields): boolean {
   return entry.protocol !== Protocol.tcp && isOffloaded(row) !== isOffloaded(entry);

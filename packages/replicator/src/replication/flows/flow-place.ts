@@ -17,7 +17,7 @@ export function isInZone(flow: FlowFields, zones: ReadonlySet<number>): boolean 
   return zones.has(flow.zone) || (isReplyZoned && zones.has(flow.replyZone));
 }
 
-/** Whether one of its addresses, of either tuple, is in one of the prefixes. */
+/** Whether any address of the flow, in either tuple, is in one of the prefixes. */
 export function touches(flow: FlowFields, prefixes: readonly Prefix[]): boolean {
   return prefixes.some(
     (prefix) =>
@@ -54,7 +54,10 @@ export function replyKeyOf(flow: FlowFields, key: FlowRecord = new FlowRecord())
   return key;
 }
 
-/** The kernel finds an entry by either tuple. The reply tuple misses the client's next connection, if that has another NAT port. */
+/**
+ * Replaces the flow's original tuple by its reply tuple, for a netlink command. The kernel finds an entry by either tuple. With the reply
+ * tuple, the command cannot hit the client's next connection, if that has another NAT port.
+ */
 export function nameByReply(flow: FlowRecord): void {
   if (flow.attributes & FlowAttribute.zoneDirection) return;
   flow.originalSource.set(flow.replySource);
@@ -62,7 +65,7 @@ export function nameByReply(flow: FlowRecord): void {
   flow.originalL4 = flow.replyL4;
 }
 
-/** Whether two lives of an original tuple are translated alike. */
+/** Whether two flows with the same original tuple also have the same reply tuple, and so the same NAT. */
 export function sameReply(left: FlowFields, right: FlowFields): boolean {
   return (
     left.replyL4 === right.replyL4 &&

@@ -8,7 +8,10 @@ import {
 
 const trafficStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
 
-/** The kernel numbers the states in the order in which a connection passes them, apart from that of a simultaneous open. */
+/**
+ * The flow's TCP state as a number that grows as the connection advances. The kernel numbers its states in that order, except for the state
+ * of a simultaneous open, which counts as SYN_SENT here.
+ */
 export function stageOf({ attributes, tcpState }: FlowFields): number {
   if ((attributes & FlowAttribute.tcp) === 0) return TcpState.none;
   return tcpState === TcpState.synSent2 ? TcpState.synSent : tcpState;

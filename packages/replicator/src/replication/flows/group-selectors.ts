@@ -8,15 +8,16 @@ interface Selector {
   readonly prefixes: readonly Prefix[];
 }
 
-/** The rows that say what a key alone does not: how the flow is translated. */
+/** The table, whose rows have what a key lacks: the flow's NAT addresses. */
 interface TranslatedTable {
   find(key: FlowKeyFields): number;
   read(slot: number, into: FlowFields): void;
 }
 
 /**
- * Rule A6: whose flow it is. A pure function of the flow and the selectors, which all members have alike: the first group, in the
- * order of the configuration, that has its zone and an address of either tuple, as far as it names any. A single group has every flow.
+ * Decides which traffic group a flow belongs to: the first in the configuration whose zones and prefixes both match (rule A6). A prefix may
+ * match any address of either tuple, and an empty list matches every flow. All members have the same selectors, so they all decide alike.
+ * If there is only one group, it has every flow.
  */
 export class GroupSelectors {
   readonly #names: readonly string[];
@@ -24,13 +25,13 @@ export class GroupSelectors {
   readonly #selectors: readonly Selector[] | null;
   readonly #flow = new FlowRecord();
 
-  /** @throws {AddressFormatError} If a prefix is none. */
+  /** @throws {AddressFormatError} If a prefix is invalid. */
   constructor(groups: readonly GroupOptions[]) {
     this.#names = groups.map(({ name }) => name);
     this.#selectors = groups.length === 1 ? null : groups.map(selectorOf);
   }
 
-  /** There is one group, and everything is its own. */
+  /** Whether there is only one group, which has every flow. */
   get isWhole(): boolean {
     return this.#selectors === null;
   }
@@ -45,14 +46,14 @@ export class GroupSelectors {
     );
   }
 
-  /** The same of the flow in a row. */
+  /** Like `indexOf`, for the flow in this row. */
   indexOfRow(table: TranslatedTable, slot: number): number {
     if (this.#selectors === null) return 0;
     table.read(slot, this.#flow);
     return this.indexOf(this.#flow);
   }
 
-  /** The same of a flow that only its key is known of: as its row says, and without one as its original tuple says. */
+  /** Like `indexOf`, for a flow of which only the key is known. Its row decides, and without a row its original tuple. */
   indexOfKey(table: TranslatedTable, key: FlowKeyFields): number {
     if (this.#selectors === null) return 0;
     const slot = table.find(key);
@@ -63,8 +64,8 @@ export class GroupSelectors {
   }
 
   /**
-   * Whether the flow is in the group of that name. A group that is not configured is one of a log from before there were several,
-   * to which everything belonged.
+   * Whether the flow is in the group of that name. A name that is not configured comes from log entries of the time when there was only one
+   * group, so every flow is in it.
    */
   isIn(name: string, flow: FlowFields): boolean {
     if (this.#selectors === null) return true;

@@ -5,12 +5,12 @@ export function ipv4Word(bytes: Uint8Array): number {
   return (bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!;
 }
 
-/** The IPv4 addresses of any number of prefixes, as sorted ranges: each end of each event is looked for in it. */
+/** A set of IPv4 prefixes, stored as sorted ranges. `has` must be fast, because it runs for the addresses of every event. */
 export class Ipv4Set {
-  /** The ranges by their first address; of each the highest address that it, or one before it, reaches. */
+  /** The first address of each range, sorted. `#reaches` has the highest address that this range, or any before it, includes. */
   readonly #firsts: Uint32Array;
   readonly #reaches: Uint32Array;
-  /** These spare most searches: the first bytes of the prefixes, and the last bytes of the single addresses. */
+  /** Prefilters that avoid most searches: the first bytes that occur in the prefixes, and the last bytes of the single addresses. */
   readonly #heads = new Uint8Array(256);
   readonly #tails = new Uint8Array(256);
 

@@ -5,20 +5,20 @@ const placesMin = 256;
 const growth = 8;
 
 /**
- * Remembers one of three notes (1 to 3) for each of many flow keys, in two generations of bounded size. When the young one is full, the
- * old one is forgotten. It keeps two hashes of a key: with one, 10,000 keys would match nine other flows in a table of a million.
+ * A bounded map from flow keys to a small number, the note (1 to 3). It has a young and an old table: when the young one is full, the old
+ * one is dropped. It stores two hashes instead of a key. With only one, 10,000 keys would match nine other flows in a table of a million.
  */
 export class KeyMemory {
   readonly #capacity: number;
   #young = new Notes(placesMin);
   #old = new Notes(1);
 
-  /** @param capacity Keys remembered in one generation. */
+  /** @param capacity How many keys each of the two tables takes. */
   constructor(capacity: number) {
     this.#capacity = capacity;
   }
 
-  /** Whether the next key makes it begin another generation. */
+  /** Whether the young table is full, so that the next `remember` drops the old one. */
   get isFull(): boolean {
     return this.#young.count >= this.#capacity;
   }

@@ -1,13 +1,10 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
 
 const wordsMin = 16;
-/** An empty queue gives back what is more than this: it grew for a whole table, which seldom waits. */
+/** A queue that becomes empty frees a buffer larger than this. Such a buffer grew for a whole table, which is rarely queued. */
 const bytesKeptMax = 1024 * 1024;
 
-/**
- * Flow keys that wait for the kernel, in order, with their hashes in one growing buffer: no object per flow. What to do with a
- * flow is decided from the table when its key is taken out.
- */
+/** A FIFO queue of flow keys. The keys and their hashes are in one growing buffer, so there is no object per flow. */
 export class KeyQueue {
   readonly #wordsMax: number;
   #words = new Uint32Array(wordsMin);
@@ -15,7 +12,7 @@ export class KeyQueue {
   #tail = 0;
   #count = 0;
 
-  /** @param bytesMax A key of IPv4 takes 20, one of IPv6 44. */
+  /** @param bytesMax Limits the queued keys. An IPv4 key takes 20 bytes, and an IPv6 key 44. */
   constructor(bytesMax: number) {
     this.#wordsMax = bytesMax / Uint32Array.BYTES_PER_ELEMENT;
   }
@@ -24,7 +21,7 @@ export class KeyQueue {
     return this.#count;
   }
 
-  /** Whether there was room; false leaves the queue as it was. */
+  /** @returns false if the queue is full; it is then unchanged */
   push(key: FlowKeyProbe): boolean {
     if (!this.#makeRoom(1 + key.length)) return false;
     key.store(this.#words, this.#tail);

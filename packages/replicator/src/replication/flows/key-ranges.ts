@@ -3,7 +3,7 @@ import { DIGEST_RANGES } from '@raftwall/flow-table';
 /** Bytes of the set: a bit for each of the 256 key ranges of a digest. */
 const setBytes = DIGEST_RANGES / 8;
 
-/** A set of key ranges, 0 to 255. */
+/** A set of key ranges, numbered 0 to 255. A table's digest has a part for each range, which narrows down where two tables differ. */
 export class KeyRanges {
   readonly bytes: Uint8Array;
 

@@ -1,6 +1,6 @@
 import { FlowAttribute, type FlowFields, type SequenceAdjust } from '@raftwall/flow-table';
 
-/** Later events of a flow lack these. */
+/** The attributes that the kernel does not repeat in a flow's later events. */
 export const specialAttributes =
   FlowAttribute.master |
   FlowAttribute.labels |
@@ -13,7 +13,7 @@ export const promptAttributes = specialAttributes | FlowAttribute.sctp | FlowAtt
 
 type Copier = (into: FlowFields, from: FlowFields) => void;
 
-/** Of what few flows carry. */
+/** How to copy each of the attributes that few flows have. */
 const rareCopiers: readonly (readonly [number, Copier])[] = [
   [
     FlowAttribute.sctp,
@@ -89,7 +89,7 @@ function copyTcp(into: FlowFields, from: FlowFields): void {
   into.tcpFlagsReply = from.tcpFlagsReply;
 }
 
-/** Takes over exactly the attributes that `from` carries: later events lack what earlier ones had (rule K5). */
+/** Copies the attributes that `from` carries and keeps the others, because an event lacks attributes that earlier ones had (rule K5). */
 export function mergeFlow(into: FlowFields, from: FlowFields): void {
   const { attributes } = from;
   if (attributes & FlowAttribute.reply) {

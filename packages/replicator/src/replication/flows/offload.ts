@@ -4,8 +4,8 @@ import { ConntrackStatus } from '@raftwall/netlink/constants';
 const { offload } = ConntrackStatus;
 
 /**
- * Whether the flow is in a flowtable of the kernel that reported it. Its packets pass connection tracking by there: neither its
- * state nor a timeout from before says anything.
+ * Whether the flow is in a flowtable of the kernel that reported it. Its packets then bypass connection tracking, so its last known state
+ * and timeout mean nothing.
  */
 export function isOffloaded({ status }: Pick<FlowFields, 'status'>): boolean {
   return (status & offload) !== 0;

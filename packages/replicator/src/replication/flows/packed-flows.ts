@@ -6,7 +6,7 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 
-/** A flow that stays valid when the cell that it came in is used again. */
+/** A copy that stays valid when the original object is reused for the next flow, as those of events and dumps are. */
 export function copyOfFlow(flow: FlowFields): FlowRecord {
   const copy = new FlowRecord();
   copy.copyFrom(flow);

@@ -57,7 +57,7 @@ function change(table: FlowTable, slot: number, set: number, clear: number): voi
 
 // The log
 
-/** The row is of another connection now, or its entry is of an outdated one. Nothing that the flags recorded still holds. */
+/** The row is of another connection now, or its kernel entry is of an outdated one. None of the row's flags still holds. */
 export function noteReplaced(table: FlowTable, slot: number): void {
   table.setLocalFlags(slot, 0);
 }
@@ -90,7 +90,7 @@ export function noteWritten(table: FlowTable, slot: number): void {
   change(table, slot, present, destroyedHere | needsRestore);
 }
 
-/** The entry was told not to check TCP windows, because its packets pass another firewall now. */
+/** The entry is getting `be_liberal`, which switches off its TCP window check, because its packets pass another firewall now. */
 export function noteLiberal(table: FlowTable, slot: number): void {
   change(table, slot, 0, checksWindows);
 }
@@ -117,7 +117,7 @@ export function noteDeleteDue(table: FlowTable, slot: number): void {
   change(table, slot, destroyedHere, 0);
 }
 
-/** The kernel has destroyed the entry with time left, so an address may have gone. */
+/** The kernel has destroyed the entry although it had time left. Its NAT address may have been removed, and the flow may go on. */
 export function noteSuspectDestroy(table: FlowTable, slot: number): void {
   change(table, slot, needsRestore, 0);
 }

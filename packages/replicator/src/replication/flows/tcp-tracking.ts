@@ -44,7 +44,10 @@ export function hasTrackedPackets(entry: FlowFields): boolean {
   );
 }
 
-/** A SYN replaces a closed entry after a FIN or an RST. A copy cannot show the RST, so it gets the flag of a FIN. */
+/**
+ * Gives the copy of a connection that an RST has closed the flag of a FIN. The kernel lets a SYN replace a closed entry only after a FIN or
+ * an RST, and netlink cannot set its record of the RST.
+ */
 export function markReset(copy: FlowFields): void {
   if (copy.tcpState === TcpState.close) copy.tcpFlagsOriginal |= ConntrackTcpFlag.closeInit;
 }

@@ -16,10 +16,10 @@ import { ExpectationInjector } from './expectation-injector.ts';
 import { RetryQueue } from './retry-queue.ts';
 import { EndQueue, RowQueue } from './row-queues.ts';
 
-/** Why a row that has not changed needs the planner. */
+/** Why a row that no commit has changed still needs the planner, usually after a resync. The names are those of `Reason`. */
 type Finding = 'dumped' | 'movedHere' | 'expiring' | 'movedAway';
 
-/** After so many rows with a finding, the log's changes have their turn again. */
+/** After this many rows of one finding, the changes from the log are sent again, so that a large resync does not delay them. */
 const findingsPerTurn = 5_000;
 
 type Context = Pick<
@@ -41,23 +41,26 @@ type Context = Pick<
   | 'table'
 >;
 
-/** Sends rows to the data thread's planner in order, and knows how far this kernel has followed the log. It chooses no command. */
+/**
+ * Queues the rows that this kernel has to follow, and sends them in order to the planner in the data thread, which chooses the netlink
+ * commands. It also tracks the log index up to which the kernel is in sync.
+ */
 export class Applier {
   readonly timeouts: EntryTimeouts;
   readonly expectations: ExpectationInjector;
   readonly writesKernel: boolean;
-  /** Deletes. They are sent while this node is a standby, and discarded when it becomes active. */
+  /** The flows to delete from this kernel. They are sent while this node is a standby, and discarded when it becomes active. */
   readonly ends: EndQueue;
   /** Counts the rows that were queued while this kernel was not authoritative. They get extended timeouts. */
   enqueued = 0;
-  /** This kernel may lack rows that nobody has queued. So an empty queue does not show that it is in sync. */
+  /** This kernel may lack rows that are not queued. While this is set, empty queues do not show that the kernel is in sync. */
   isBehind = false;
   readonly #context: Context;
-  /** An operator's deletes, which a MASTER follows too. */
+  /** The flows that an operator has deleted. Unlike `ends`, they are sent while this node is MASTER and not active yet. */
   readonly #revokedEnds: EndQueue;
   readonly #retries: RetryQueue;
   readonly #changed: RowQueue;
-  /** The kernel refuses a related flow before its master. */
+  /** The changed rows of related flows. They are sent last, because the kernel refuses a related flow until it has the master flow. */
   readonly #related: RowQueue;
   readonly #findings: Record<Finding, RowQueue>;
   readonly #probe = new FlowKeyProbe();
@@ -67,7 +70,7 @@ export class Applier {
   #waiters: (() => void)[] = [];
   #appliedIndex = 0;
   #kernelIndex = 0;
-  /** When the oldest change was queued: of those that wait for the next turn, and of those that are being sent. */
+  /** When the oldest change was queued: among the changes that still wait, and among those that are being sent. */
   #queuedAtMs = Number.POSITIVE_INFINITY;
   #sentQueuedAtMs = Number.POSITIVE_INFINITY;
 
@@ -140,7 +143,7 @@ export class Applier {
 
   setMode(mode: InjectionMode): void {
     if (this.#mode === mode) return;
-    // A MASTER's kernel is in sync only if it was so before. A new standby's needs a resync.
+    // A new standby's kernel needs a resync. In the mode `addOnly`, the kernel is in sync only if it was in the previous mode.
     const wasInSync = this.#mode === 'active' || (this.#mode === 'standby' && !this.isBehind);
     this.isBehind = mode === 'standby' || (mode === 'addOnly' && !wasInSync);
     this.#mode = mode;
@@ -158,7 +161,7 @@ export class Applier {
     this.#kernelIndex = 0;
   }
 
-  /** All that this kernel lacked has been queued. */
+  /** A resync or a promotion has queued every row that this kernel lacked. */
   confirmInSync(): void {
     this.isBehind = false;
     this.#checkIdle();
@@ -189,14 +192,17 @@ export class Applier {
       this.#push(this.#findings[finding], slot);
   }
 
-  /** The table has no row for this flow. @param reason from `Reason.closed` to `Reason.extra` */
+  /** Queues the delete of a flow that has no row in the table. @param reason from `Reason.closed` to `Reason.extra` */
   end(flow: FlowFields, reason: number, generation = 0): void {
     if (this.#mode === 'active' || !this.writesKernel) return;
     const isQueued = this.ends.push(flow, reason, generation);
     if (this.#mode === 'standby') this.#onPushed(isQueued);
   }
 
-  /** An operator has deleted the flow on another firewall. Its copy goes even if this node is MASTER, or turns out to be at its start. */
+  /**
+   * An operator has deleted the flow on another firewall. Unlike other deletes, this one is also carried out on a MASTER that is not active
+   * yet. While injection is `blocked`, as at startup, it is queued in case this node turns out to be MASTER.
+   */
   revoke(flow: FlowFields, generation: number): void {
     if (this.#mode === 'active' || this.#mode === 'standby' || !this.writesKernel) return;
     const isQueued = this.#revokedEnds.push(flow, Reason.revoked, generation);
@@ -263,7 +269,7 @@ export class Applier {
       this.#queuedAtMs = this.#context.clock.nowMs();
     if (this.#isRunning) return;
     this.#isRunning = true;
-    // The rest of the commit is queued first, and the data thread gets the commit before its rows.
+    // Start in a microtask, so that the rest of the commit is queued first, and the data thread gets the commit before its rows.
     void Promise.resolve().then(async () => {
       while (this.queued > 0 || this.#waiters.length > 0) {
         const waiters = this.#waiters.splice(0);
@@ -278,7 +284,10 @@ export class Applier {
     });
   }
 
-  /** Takes only the findings that wait now, so that a pass ends under load too. A resync may have a million, so they are sent in turns. */
+  /**
+   * Sends the findings that are queued now, and no later ones, so that a pass ends under load too. A resync may queue a million, so they
+   * are sent in portions, alternating with the changes from the log.
+   */
   async #runPass(): Promise<void> {
     const left = new Map(Object.values(this.#findings).map((queue) => [queue, queue.count]));
     const sendFindings = async (queue: RowQueue): Promise<void> => {
@@ -288,14 +297,14 @@ export class Applier {
     };
     const { movedAway, dumped, movedHere, expiring } = this.#findings;
     do {
-      // Stale windows drop packets.
+      // These come first: until an entry has `be_liberal`, its stale TCP windows drop packets.
       await sendFindings(movedAway);
       await this.#sendChanges();
       for (const queue of [dumped, movedHere, expiring]) await sendFindings(queue);
     } while ([...left.values()].some((count) => count > 0));
   }
 
-  /** Takes only the changes that wait now. */
+  /** Sends the changes that are queued now, in this order: deletes, flows, expectations, related flows. */
   async #sendChanges(): Promise<void> {
     const [index, sendExpectations] = [this.#appliedIndex, this.expectations.take()];
     const ends = this.#dueEnds;
@@ -313,7 +322,7 @@ export class Applier {
     this.#advanceTo(index);
   }
 
-  /** Fills a page while the kernel works on those before. */
+  /** Sends `count` flows of the queue in pages. Several pages are in flight, so the next is filled while the kernel works on earlier ones. */
   async #send(queue: RowQueue | EndQueue, count: number): Promise<void> {
     const { batchMessagesMax, batchesInFlightMax } = this.#context.options.applier;
     let left = count;

@@ -46,7 +46,10 @@ interface Context
   readonly disk?: LocalDisk | undefined;
 }
 
-/** A row has the timeout of the active node's last dump. The pause between two dumps is at most 20 s, and a commit follows within a second. */
+/**
+ * A deleted row with more time left than this did not expire. A row's timeout is from the active node's last dump: the pause between two
+ * dumps is at most 20 s, and a commit follows within a second.
+ */
 const expiredSecondsMax = 23;
 
 export class CommittedChanges {
@@ -58,7 +61,7 @@ export class CommittedChanges {
   }
 
   flowTouched(slot: number): void {
-    // A standby's copy has an extended timeout, which outlasts the row's. So only a resync renews it.
+    // The commit has changed only the timeout. A standby's copy has an extended timeout, which outlasts the row's, so the row is not queued.
     const { table, applier, tenure } = this.#context;
     if (applier.mode === 'active') noteOwnCommit(table, slot, false);
     else if (applier.mode !== 'addOnly') this.#revive(slot);
@@ -85,7 +88,7 @@ export class CommittedChanges {
   flowRemoved(row: FlowFields, isRevoked = false): void {
     const { table, applier, domain, isReady } = this.#context;
     if (applier.mode === 'active' || !(domain.contains(row) || domain.isStranded(row))) return;
-    // A row's timeout counts from when it is applied, so it shows nothing on a node that is catching up.
+    // A row's timeout counts from when the row is applied. So on a node that is catching up, the time left does not show how the flow ended.
     const hasTimeLeft = row.timeoutSeconds > expiredSecondsMax && isReady();
     const cause =
       isOpenTcp(row) || isClosedTcp(row) || hasTimeLeft ? Reason.closed : Reason.expired;
@@ -93,7 +96,7 @@ export class CommittedChanges {
     const generation = slot < 0 ? 0 : table.generation(slot);
     applier.end(row, isRevoked ? Reason.revoked : cause, generation);
     if (isRevoked && this.#isNewsToKernel) applier.revoke(row, generation);
-    // It may have kept another row with its NAT port from the kernel.
+    // The removed flow may have kept another row with the same reply tuple (NAT port) out of the kernel. That row can be written now.
     const rival = slot < 0 ? -1 : table.findRival(slot);
     if (rival >= 0 && applier.mode === 'standby') applier.enqueue(rival);
   }
@@ -104,20 +107,30 @@ export class CommittedChanges {
     if (!isOwn && !this.#isHistory) applier.expectationChanged(expectation, change);
   }
 
-  /** After its own batch, or one that an earlier run has applied, this kernel may have the next connections of the tuples. */
+  /**
+   * Whether the commit is new to this kernel. It is not if this node proposed it, or if an earlier run of the daemon has applied it. The
+   * kernel may then already have newer connections with the deleted tuples.
+   */
   get #isNewsToKernel(): boolean {
     const { state, group, options, disk, appliedIndex, replayedUntil } = this.#context;
     const appliedBefore = disk?.stamp?.applied.index ?? replayedUntil();
     return state.group(group).node !== options.node && appliedIndex() >= appliedBefore;
   }
 
-  /** The commit is from before this daemon started. A MASTER deletes no entries, so it would keep each such flow that has ended since. */
+  /**
+   * Whether a MASTER is replaying a commit from before this daemon started. Such commits are not written one by one: a MASTER deletes no
+   * entries, so it would keep each flow that has ended since.
+   */
   get #isHistory(): boolean {
     const { applier, appliedIndex, replayedUntil } = this.#context;
     return applier.mode === 'addOnly' && appliedIndex() < replayedUntil();
   }
 
-  /** The flow may have expired here only because its packets pass another firewall. A MASTER's own late commits hide such an expiry from the flags. */
+  /**
+   * A commit shows that the flow goes on, so its entry may have expired here only because its packets pass another firewall. The row then
+   * loses the flags that would keep it from being created again. In the mode `addOnly` that is done even without `destroyedHere`, because
+   * this node's own late commits clear that flag.
+   */
   #revive(slot: number): void {
     const { table, applier } = this.#context;
     const flags = table.localFlags(slot);

@@ -4,25 +4,28 @@ import { Errno } from '../../base/ports.ts';
 import { DataEvent } from '../data-thread/messages/channel.ts';
 import type { InjectContext } from './row-queues.ts';
 
-/** Without a quorum nothing says for days that they are gone everywhere: of more, the oldest are forgotten. */
+/** Limits `#endedHere`, which only commits shrink, and a quorum may be missing for days. Beyond the limit, the oldest keys are dropped. */
 const endedHereMax = 10_000;
 
 /**
- * Brings committed expectations into this node's kernel, in the turn that rule K11 gives them: behind the flows that expect.
- * One that the kernel does not take is left to the next comparison.
+ * Writes committed expectations into this node's kernel. The applier sends them after the flows, because the kernel needs an expectation's
+ * master flow first (rule K11). An expectation that the kernel refuses is left to the next resync.
  */
 export class ExpectationInjector {
   readonly #context: InjectContext;
   readonly #made = new Map<string, ExpectationRecord>();
   readonly #gone = new Map<string, ExpectationRecord>();
-  /** Used up here while this node may have been carrying traffic: they are not made again (rule K8). */
+  /**
+   * The expectations that have left this kernel while the node was MASTER but not active. Packets may have used them up, so they are not
+   * created again (rule K8).
+   */
   readonly #endedHere = new Set<string>();
 
   constructor(context: InjectContext) {
     this.#context = context;
   }
 
-  /** Expectations that wait for the kernel. */
+  /** The number of expectations that wait to be written or deleted. */
   get count(): number {
     return this.#made.size + this.#gone.size;
   }
@@ -42,7 +45,7 @@ export class ExpectationInjector {
     this.#gone.set(key, new ExpectationRecord().copyFrom(expectation));
   }
 
-  /** This kernel had it and has it no more. */
+  /** The kernel has removed the expectation. */
   noteEnded(expectation: ExpectationFields): void {
     if (this.#context.mode() !== 'addOnly') return;
     if (this.#endedHere.size >= endedHereMax)
@@ -50,14 +53,14 @@ export class ExpectationInjector {
     this.#endedHere.add(expectationKey(expectation));
   }
 
-  /** The mode has changed: what waits, and what was noted, belongs to the old one. */
+  /** Call it when the injection mode changes. The queued changes and the notes apply only to the old mode. */
   clear(): void {
     this.#made.clear();
     this.#gone.clear();
     this.#endedHere.clear();
   }
 
-  /** Takes what waits now. @returns the function that sends it */
+  /** Takes the changes that are queued now. @returns the function that sends them */
   take(): () => Promise<void> {
     const [made, gone] = [[...this.#made.values()], [...this.#gone.values()]];
     this.#made.clear();
@@ -65,10 +68,10 @@ export class ExpectationInjector {
     return () => this.#sendAll(made, gone);
   }
 
-  /** One that is in both lists is replaced. */
+  /** Deletes go first, so an expectation that is in both lists is replaced. */
   async #sendAll(made: ExpectationRecord[], gone: ExpectationRecord[]): Promise<void> {
     const { mode } = this.#context;
-    // Each takes up to three messages.
+    // Each expectation takes up to three netlink messages.
     const size = Math.max(1, Math.floor(this.#context.options.applier.batchMessagesMax / 3));
     while (gone.length > 0 && mode() === 'standby')
       await this.#send(DataEvent.unexpected, gone.splice(0, size), Errno.enoent);

@@ -4,21 +4,24 @@ import { RowFlag } from '../flows/row-flags.ts';
 import type { GroupContext } from '../group-context.ts';
 
 const retryMs = 200;
-/** By then the active node has decided a conflict, and an unanswered handshake no longer keeps its NAT port. */
+/** After this many tries, the active node has decided a conflict, and an unanswered handshake no longer keeps its NAT port. */
 const triesMax = 8;
 const rowsMax = 4_096;
 
 type Context = Pick<GroupContext, 'clock' | 'table'>;
 
-/** The rows that an entry or a pending record keeps out of the kernel. They are written again, and beyond the limits left to a resync. */
+/**
+ * The rows that could not be written, because another kernel entry or a pending record has one of their tuples. They are retried every
+ * `retryMs`. Beyond `triesMax` or `rowsMax` they are left to a resync.
+ */
 export class RetryQueue {
-  /** The kernel is in sync up to this log index at most. */
+  /** The log index just before the oldest waiting row. The kernel counts as in sync only up to there. */
   index = Number.POSITIVE_INFINITY;
   readonly #context: Context;
   readonly #rows = new Map<string, { key: FlowKeyProbe; index: number; tries: number }>();
   readonly #alarm: Alarm;
 
-  /** @param onChecked `index` may have moved */
+  /** @param onChecked called after each round of retries, which may have changed `index` */
   constructor(context: Context, enqueue: (slot: number) => void, onChecked: () => void) {
     this.#context = context;
     this.#alarm = new Alarm(context.clock, () => {

@@ -36,7 +36,7 @@ const { inKernel, destroyedHere, queued } = RowFlag;
 const [page, reader] = [new RecordWriter(), new RecordReader()];
 const [key, row] = [new FlowKeyProbe(), new FlowRecord()];
 
-/** The keys of the rows that wait for the planner for one reason. A row is read in its turn, so one that changed ten times is sent once. */
+/** The keys of the rows that wait for the planner with one `Reason`. A row is read only when it is sent, so ten changes cause one write. */
 export class RowQueue extends KeyQueue {
   readonly #reason: number;
   readonly #context: InjectContext;
@@ -107,10 +107,13 @@ export class RowQueue extends KeyQueue {
   }
 }
 
-/** The flows that wait for the planner and have no row, or no longer. So they are kept whole, in packed pages. */
+/** The flows that wait for the planner to delete their entries. They have no row to read later, so they are stored whole, in packed pages. */
 export class EndQueue {
   count = 0;
-  /** How many entries were deleted for a resync, and whether one was left to the next. A resync resets both. */
+  /**
+   * How many entries without a row were deleted, and whether the planner has put off a delete. A standby's resync resets both when it
+   * starts.
+   */
   deletedExtras = 0;
   hasLeftovers = false;
   readonly #context: InjectContext;
@@ -119,7 +122,7 @@ export class EndQueue {
   #pages: Uint8Array[] = [];
   #bytes = 0;
 
-  /** @param sentIn the mode in which they are sent */
+  /** @param sentIn the only injection mode in which this queue is sent */
   constructor(context: InjectContext, sentIn: InjectionMode) {
     this.#sentIn = sentIn;
     this.#context = context;
@@ -161,7 +164,7 @@ export class EndQueue {
   #isOvertaken(flow: FlowFields): boolean {
     const { table } = this.#context;
     const [slot, opposite] = [table.findProbe(key.set(flow)), table.findOpposite(key)];
-    // Where packets pass, the new row's own write replaces the entry, which leaves no gap.
+    // On a standby that forwards, the new row's write replaces the entry in one send. A separate delete would leave its packets without one.
     if (slot >= 0 && this.#context.isForwarding()) return true;
     if (slot >= 0 && (table.localFlags(slot) & (queued | inKernel)) !== queued) return true;
     return opposite >= 0 && (table.localFlags(opposite) & inKernel) !== 0;
@@ -173,7 +176,10 @@ export class EndQueue {
   }
 }
 
-/** The packets of a MASTER keep its open flows current, and a flow that has ended there is over. */
+/**
+ * Whether a MASTER that is not active yet leaves the row unwritten. A flow that has ended in its kernel must not return. And packets keep
+ * its entries current, so of all updates it needs only a TCP close.
+ */
 function masterSkips(flow: FlowFields, reason: number, flags: number): boolean {
   return (flags & destroyedHere) !== 0 || (reason === Reason.changed && !isClosingTcp(flow));
 }

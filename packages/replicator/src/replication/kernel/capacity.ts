@@ -6,8 +6,8 @@ type Counted = Pick<KernelView, 'count' | 'countMax'>;
 const countAgeMs = 100;
 
 /**
- * Rule K15: a kernel that is nearly full gets no more flows, since each create over its limit evicts another one. A node
- * that had to leave flows out is not fit to take over until a comparison has found room for all.
+ * Tracks the capacity of the kernel's conntrack table. A kernel that is nearly full gets no more copies, because each create beyond its
+ * limit evicts another entry (rule K15). A node that had to leave flows out is not ready until a resync has written them all.
  */
 export class Room {
   /** How many rows were left out since the last resync that left none out. */
@@ -35,7 +35,10 @@ export class Room {
     );
   }
 
-  /** Takes the place of one flow; false if there is none. A count reads two files of /proc, so it serves for a while. */
+  /**
+   * Reserves capacity for one flow; false if there is none. Counting the entries reads two files in /proc, so a count is reused for a
+   * while.
+   */
   take(isPreferred: boolean, nowMs: number): boolean {
     if (nowMs - this.countedAtMs >= countAgeMs) {
       [this.#entries, this.#limit] = [this.#kernel.count(), this.entriesMax];
@@ -47,7 +50,7 @@ export class Room {
     return isFree;
   }
 
-  /** What is wrong, in words, or null. */
+  /** The not-ready reason for an operator if rows were left out, or null. */
   get shortage(): string | null {
     if (this.refused === 0) return null;
     const { entriesMax } = this.#options;

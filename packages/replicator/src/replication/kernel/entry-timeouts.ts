@@ -18,19 +18,19 @@ import {
 
 const { assured, fixedTimeout } = ConntrackStatus;
 
-/** Longest pause between two packets of a connection that lives: keepalives come every two hours (RFC 9293, section 3.8.4), with some to spare. */
+/** The longest pause between two packets of a live connection: TCP keepalives come every two hours (RFC 9293, section 3.8.4), plus a margin. */
 const quietSecondsMax = 10_800;
 
-/** Less than this may come from rounding. */
+/** Timeouts that differ by less than this may differ only by rounding. */
 export const movedSecondsMin = 2;
-/** An established connection with less left is about to expire: it is idle, and the kernel has seen only a part of it. */
+/** An established connection with less time left than this is about to expire: it is idle, and the kernel has seen only some of its packets. */
 export const expiringSeconds = 150;
 
-/** Apart from established TCP, whose extension is a minimum and is not added. */
+/** The protocols with short timeouts, for which `extensionSeconds` is a long enough extension. Established TCP is handled separately. */
 const shortLived: ReadonlySet<number> = new Set([Protocol.tcp, Protocol.icmp, Protocol.icmpv6]);
 const longLived: ReadonlySet<number> = new Set([Protocol.sctp, Protocol.dccp]);
 
-/** A standby reports a renewed timeout only with its next resync. */
+/** Extra time for a flow whose packets may pass a standby, because the standby reports a renewed timeout only at its next resync. */
 export const graceSeconds = 15;
 
 export type TimeoutOptions = Pick<
@@ -39,13 +39,17 @@ export type TimeoutOptions = Pick<
 >;
 
 /**
- * Rule K14: how long a standby, which sees no packets of a flow, keeps it in its kernel, and what is left of that when the
- * node becomes the one that sees them.
+ * Computes the timeouts of kernel entries (rule K14). A standby sees no packets of a flow, so nothing renews its copy. The copy therefore
+ * gets an *extension*: extra time beyond the flow's own timeout. When the node begins to see the packets, its entries are *rearmed*: they
+ * get a normal timeout again.
  */
 export class EntryTimeouts {
-  /** Set while stored flows are restored. No active node would report their expiry, so they get no extended timeout. */
+  /**
+   * How long the outage lasted, while stored flows are restored after a boot; otherwise null. No active node would report the expiry of
+   * those flows, so they get no extension.
+   */
   outageSeconds: number | null = null;
-  /** The kernel's, which an operator may change. */
+  /** The kernel's default timeouts, from its sysctls. An operator may change them at any time. */
   ofKernel: FlowTimeouts;
   readonly #options: TimeoutOptions;
   readonly #mayHaveOpened: (flow: FlowFields) => boolean;
@@ -68,7 +72,10 @@ export class EntryTimeouts {
     return leftSeconds(flow) + this.#lengthOf(flow);
   }
 
-  /** The entry of a closed record expires by itself, because it may never get a row. The record has the longest timeout of all closing states. */
+  /**
+   * The timeout for the copy of a closed connection that is not committed yet. It may never get a row, and so no delete, and must expire by
+   * itself. The flow's timeout may be that of an earlier closing state, so the kernel's timeout for the final state limits it.
+   */
   closedSeconds({ tcpState, timeoutSeconds }: FlowFields): number {
     const { tcpCloseSeconds = Infinity, tcpTimeWaitSeconds = Infinity } = this.ofKernel;
     return (
@@ -77,19 +84,22 @@ export class EntryTimeouts {
     );
   }
 
-  /** What a stored flow had left. Packets renew an established connection without an entry in the log. */
+  /** The time that a stored flow had left. An established connection counts with its whole timeout, because its renewals are not logged. */
   storedSeconds(row: FlowFields): number {
     return isEstablishedTcp(row) ? this.ofKernel.tcpEstablishedSeconds : this.ownSeconds(row);
   }
 
-  /** At least three of the protocol's own timeouts, so that a timeout that a packet has set never looks like an extension. */
+  /**
+   * The length of the flow's extension. It is at least three of the protocol's own timeouts, so that a timeout that a packet has set never
+   * looks like an extension.
+   */
   #lengthOf({ protocol }: FlowFields): number {
     const { udpStreamSeconds, genericSeconds = 0 } = this.ofKernel;
     const own = protocol === Protocol.udp ? udpStreamSeconds : genericSeconds;
     return Math.max(this.#options.extensionSeconds, shortLived.has(protocol) ? 0 : 3 * own);
   }
 
-  /** An extension that ran down, or was undone by a packet, is due to be restored. */
+  /** Whether a standby has to renew the entry's timeout: half of its extension has run out, a packet has reset it, or the row has more left. */
   isDue(row: FlowFields, entry: FlowFields): boolean {
     if (isClosedTcp(entry)) return outlives(row, entry.timeoutSeconds);
     const wanted = Math.min(this.timeoutSeconds(row), this.#lengthOf(row));
@@ -98,8 +108,8 @@ export class EntryTimeouts {
   }
 
   /**
-   * Whether a flow has less left in a kernel that has begun to see its packets than it may need until the next one.
-   * Its entry was written some time ago, and packets went through another kernel since.
+   * Whether a new MASTER's entry may expire before the flow's next packet. The entry was written some time ago, and the packets that would
+   * have renewed it have passed another firewall since.
    */
   hasAgedTimeout(row: FlowFields, entry: FlowFields): boolean {
     // The end of the handshake may have been committed after the VIP came.
@@ -107,21 +117,22 @@ export class EntryTimeouts {
     if (!isTimed(entry) || this.isFixed(entry)) return false;
     if (!isEstablishedTcp(row) || !isEstablishedTcp(entry))
       return isRenewedElsewhere(row, entry.timeoutSeconds);
-    // In a copy, the acknowledgement has passed another firewall.
+    // Unacknowledged data shortens the timeout. If the entry is a copy, the acknowledgement has passed another firewall.
     if (hasUnacknowledgedData(entry)) return !checksWindows(entry);
     const whole = this.ofKernel.tcpEstablishedSeconds - movedSecondsMin;
     return entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
   }
 
   /**
-   * A flow in mode `sync` is committed in SYN_RECV, an early copy is made in it, and the client's ACK may have been lost with the firewall that saw it. The next packet
-   * completes the handshake here. Until then the entry is not ASSURED, so a full kernel evicts it.
+   * Whether a flow in SYN_RECV may really be established. A flow in the mode `sync` is copied and committed in SYN_RECV, and the news of
+   * the client's ACK may have been lost with the firewall that saw it. The next packet completes the handshake here. Until then the entry
+   * is not ASSURED, so a full kernel evicts it.
    */
   mayBeEstablished(flow: FlowFields): boolean {
     return isHalfOpenTcp(flow) && this.#mayHaveOpened(flow);
   }
 
-  /** The kernel lets nobody change the life of this entry. */
+  /** Whether the entry has a fixed timeout, which the kernel does not let netlink change. */
   isFixed(entry: FlowFields): boolean {
     return (entry.status & fixedTimeout) !== 0;
   }
@@ -132,33 +143,37 @@ export class EntryTimeouts {
     if (isEstablishedTcp(flow)) return tcpEstablishedSeconds;
     if (mayBeEstablished) return Math.min(tcpEstablishedSeconds, quietSecondsMax);
     if (flow.protocol !== Protocol.tcp && !isTimed(flow)) return udpStreamSeconds;
-    // What is left is as of the last dump of the former active node: packets may have come since, and renewed it.
+    // The row's timeout is from the former active node's last dump. Packets may have renewed the flow since.
     if (flow.protocol === Protocol.udp && flow.status & assured)
       return Math.max(leftSeconds(flow), udpStreamSeconds);
     const isClosing = flow.protocol === Protocol.tcp && tcpClosingStates.has(flow.tcpState);
     return Math.max(leftSeconds(flow), isClosing ? 1 : this.#options.rearmedSecondsMin);
   }
 
-  /** What a flow has left without its extension, as its row says; without a word of that, what it is given. */
+  /** The time that the flow has left without an extension, from its row. If the row has no valid timeout, that of `rearmedSeconds`. */
   ownSeconds(row: FlowFields): number {
     return isTimed(row) ? row.timeoutSeconds : this.rearmedSeconds(row);
   }
 
   /**
-   * Whether a kernel still gives the flow an extension: no packet has renewed its timeout since. Extensions are renewed at half their
-   * length; a timeout of the kernel's own that is as long is hardly shortened, since the row's is about as long.
+   * Whether the entry still has a standby's extension, because no packet has reset its timeout. An extension is renewed at half its length,
+   * so it shows as a long timeout. A long timeout that packets have set may be mistaken for one. That does little harm, because it is reset
+   * to the row's, which is about as long.
    */
   hasExtension(row: FlowFields, entry: FlowFields): boolean {
     if (!isTimed(entry) || this.isFixed(entry)) return false;
     if (isEstablishedTcp(entry)) return this.#isExtendedConnection(entry);
     if (isEstablishedTcp(row)) return false;
-    // No extension is that long: the entry got it because its timeout had aged.
+    // No extension is that long. The entry was rearmed as a connection that may be established (see `hasAgedTimeout`).
     if (isHalfOpenTcp(entry) && entry.timeoutSeconds > 2 * this.#options.extensionSeconds)
       return false;
     return this.isExtended(entry) && entry.timeoutSeconds > this.rearmedSeconds(row);
   }
 
-  /** Whether an established connection has more left than the kernel gives it. After a packet, a timeout policy explains that. */
+  /**
+   * Whether an established connection has an extension: it has more time left than the kernel's default. If packets have passed, the cause
+   * is a timeout policy instead.
+   */
   #isExtendedConnection(entry: FlowFields): boolean {
     return (
       entry.timeoutSeconds > this.ofKernel.tcpEstablishedSeconds &&
@@ -167,7 +182,10 @@ export class EntryTimeouts {
     );
   }
 
-  /** Whether packets have given the entry more time than its protocol's default. A helper does that on any firewall. */
+  /**
+   * Whether packets have given the entry more time than its protocol's default, as a timeout policy does. An entry with a helper does not
+   * count, because the helper sets such a timeout on any firewall.
+   */
   exceedsDefault(entry: FlowFields): boolean {
     if (!isTimed(entry) || entry.attributes & FlowAttribute.helper) return false;
     const { tcpEstablishedSeconds, udpStreamSeconds } = this.ofKernel;
@@ -177,19 +195,28 @@ export class EntryTimeouts {
     );
   }
 
-  /** Whether an entry other than established TCP has as much left as an extension always has. */
+  /**
+   * Whether the entry has so much time left that it seems to have an extension. Always false for established TCP, whose timeout is long
+   * anyway.
+   */
   isExtended(entry: FlowFields): boolean {
     return !isEstablishedTcp(entry) && entry.timeoutSeconds > 0.4 * this.#lengthOf(entry);
   }
 
-  /** Whether the entry is of an earlier use of the row's tuple, and no packets use it: it is closed, or has another NAT port. A stray entry counts too. */
+  /**
+   * Whether the entry is an unused one of an earlier connection with the row's tuple: it is closed, or has another NAT port. A stray entry
+   * (see `isStray`) counts too.
+   */
   isEarlierUse(entry: FlowFields, row: FlowFields): boolean {
     if (isStray(entry, row)) return true;
     if (!this.isUnused(entry) || isClosedTcp(row)) return false;
     return isClosedTcp(entry) || (!sameReply(entry, row) && isReplied(entry));
   }
 
-  /** The time since the entry's last packet, in whole seconds. A packet gives an established connection its whole timeout, unless data is unacknowledged. */
+  /**
+   * The time since the entry's last packet, to a whole second; 0 if unknown. It is derived from the timeout, which each packet of an
+   * established connection resets to its full length, unless data is unacknowledged.
+   */
   idleMs(entry: FlowFields, roundsUp = false): number {
     const whole = this.#isExtendedConnection(entry)
       ? this.#options.extensionSeconds
@@ -198,12 +225,12 @@ export class EntryTimeouts {
     return isKnown ? 1_000 * Math.max(0, whole - entry.timeoutSeconds - Number(!roundsUp)) : 0;
   }
 
-  /** A packet replaces a standby's extended timeout by the protocol's own. */
+  /** Whether a packet has passed this standby's entry. A packet replaces the extended timeout by the protocol's own, shorter one. */
   isRenewed(entry: FlowFields): boolean {
     return !isClosedTcp(entry) && entry.timeoutSeconds > 0 && !this.isExtended(entry);
   }
 
-  /** Whether the entry shows no packets. */
+  /** Whether the entry shows no sign that a packet has passed it in this kernel. */
   isUnused(entry: FlowFields): boolean {
     if (isOffloaded(entry)) return false;
     return entry.attributes & FlowAttribute.tcp
@@ -211,12 +238,12 @@ export class EntryTimeouts {
       : this.isExtended(entry);
   }
 
-  /** Whether the entry of an expired flow has more left than its extension, as after a packet of a protocol with a timeout of hours. */
+  /** Whether an SCTP or DCCP entry has far more time left than its extension. Their own timeouts can be hours, so that shows a packet. */
   outlastsExtension(entry: FlowFields): boolean {
     return longLived.has(entry.protocol) && entry.timeoutSeconds > 2 * this.#lengthOf(entry);
   }
 
-  /** Whether the flow's end has moved so far that the others must know: by more than a quarter of its timeout. */
+  /** Whether the entry's timeout differs so much from the row's that it has to be logged: by more than a quarter. */
   hasMoved(row: FlowFields, entry: FlowFields): boolean {
     if (isEstablishedTcp(row) || isEstablishedTcp(entry) || !isTimed(entry)) return false;
     const moved = Math.abs(entry.timeoutSeconds - leftSeconds(row));
@@ -224,13 +251,19 @@ export class EntryTimeouts {
   }
 }
 
-/** When an address goes, the kernel destroys its masqueraded flows, with time left and long before VRRP reports it. This may be such a DESTROY. */
+/**
+ * Whether this DESTROY may come from the removal of an address, and not from the flow's end. The kernel then destroys the address's
+ * masqueraded flows while they have time left, and long before VRRP reports a change.
+ */
 export function isSuspectDestroy(flow: FlowFields, portId: number): boolean {
-  // No flow ends by itself in a flowtable.
+  // A flow in a flowtable shows no timeout, but it never expires there.
   return portId === 0 && (leftSeconds(flow) > 0 || isOffloaded(flow)) && !isClosingTcp(flow);
 }
 
-/** Whether the row outlasts this kernel's entry. In a protocol without a close, only packets through another firewall explain that. */
+/**
+ * Whether packets through another firewall have renewed the flow: its row has more time left than this kernel's entry. That holds only for
+ * protocols without a close, such as UDP.
+ */
 export function isRenewedElsewhere(row: FlowFields, entrySeconds = 0): boolean {
   return (
     row.protocol !== Protocol.tcp &&
@@ -239,7 +272,10 @@ export function isRenewedElsewhere(row: FlowFields, entrySeconds = 0): boolean {
   );
 }
 
-/** A repeated FIN takes a half-closed connection to TIME_WAIT, where its data still passes. Its row then outlives a standby's entry. */
+/**
+ * Whether a closed connection's row has more time left than its entry, so that it may still be in use. A repeated FIN takes a half-closed
+ * connection to TIME_WAIT, where its data still passes and renews it.
+ */
 export function outlives(closedRow: FlowFields, entrySeconds = 0): boolean {
   return leftSeconds(closedRow) - entrySeconds > movedSecondsMin;
 }
@@ -247,12 +283,12 @@ export function outlives(closedRow: FlowFields, entrySeconds = 0): boolean {
 /** Whether the flow has the timeout of established TCP. Its renewals are not committed. */
 export function isEstablishedTcp(flow: FlowFields): boolean {
   if (flow.protocol !== Protocol.tcp) return false;
-  // The kernel tells neither state nor timeout of a flow in a flowtable; only established ones get there.
+  // The kernel reports neither state nor timeout of a flow in a flowtable. Only established connections get there.
   if (flow.attributes & FlowAttribute.tcp) return flow.tcpState === TcpState.established;
   return isOffloaded(flow);
 }
 
-/** Whether it is known how long the flow has left: of one that went into a flowtable, a row still has what it had before. */
+/** Whether the flow's remaining time is known. The row of a flow in a flowtable still has its timeout from before, which means nothing. */
 export function isTimed(flow: FlowFields): boolean {
   return (flow.attributes & FlowAttribute.timeout) !== 0 && !isOffloaded(flow);
 }

@@ -20,19 +20,22 @@ export interface HooksWatchDependencies {
   readonly counters: ReplicatorCounters;
   readonly appliedIndex: () => number;
   readonly rulesLack?: () => string | null;
-  /** `lack` has changed. */
+  /** Called when `lack` has changed. */
   readonly wake: () => void;
 }
 
 const translated = ConntrackStatus.sourceNat | ConntrackStatus.destinationNat;
-/** Rows looked through at a time for an example of what is in the table. */
+/** How many rows one check reads in its search for examples. */
 const pageRows = 2_000;
 
-/** An example of flows of one kind: the slot of one, by which it is soon seen that there still is one. */
+/**
+ * A kind of flow that needs something of the kernel, such as IPv4 with NAT. `slot` is one row of that kind, or -1 if none is known.
+ * Checking that row shows quickly that the table still has such flows.
+ */
 interface Example {
   readonly name: string;
   readonly matches: (flow: FlowFields) => boolean;
-  /** What the kernel must do for such flows; null: it cannot, the family is switched off. */
+  /** Whether the kernel does what such flows need. null: it cannot, because the address family is switched off. */
   readonly isServed: (hooks: KernelHooks) => boolean | null;
   readonly reason: KernelLack['reason'];
   readonly lack: string;
@@ -40,8 +43,8 @@ interface Example {
 }
 
 /**
- * Rule K15: entries are worth nothing in a kernel that tracks or translates no packets, as after `nft flush ruleset`,
- * which keeps the entries and says nothing. What the table's flows need must be there.
+ * Checks that the kernel tracks connections and has NAT chains, as far as the table's flows need that. Otherwise its entries are useless,
+ * and the node is not ready (rule K15). `nft flush ruleset`, for example, keeps the entries, and causes no conntrack event.
  */
 export class HooksWatch {
   /** Why the kernel does not forward packets, from the comparison with the other firewalls. */
@@ -54,9 +57,9 @@ export class HooksWatch {
   /** The log index when the last scan of the table began. */
   #scannedIndex = -1;
   #lookedAtMs = Number.NEGATIVE_INFINITY;
-  /** When the last look that has ended began. */
+  /** When the last finished check began. */
   #answeredForMs = Number.NEGATIVE_INFINITY;
-  /** null: no look has succeeded. */
+  /** The result of the last successful check; null before the first. */
   #hooks: KernelHooks | null = null;
   /** When the rules were found missing. null: none are missing, or they were never loaded. */
   #vanishedAtMs: number | null = null;
@@ -68,7 +71,7 @@ export class HooksWatch {
     this.#dependencies = dependencies;
   }
 
-  /** Looks if it is about time; what was seen last holds until the kernel answers. */
+  /** Starts a check if one is due. The last result holds until the kernel answers. */
   check(): void {
     const nowMs = this.#dependencies.clock.nowMs();
     const isDue = this.#isReloading || nowMs - this.#lookedAtMs >= 0.9 * this.#options.intervalMs;
@@ -91,7 +94,7 @@ export class HooksWatch {
     return this.#reportedLack ?? this.#lackOf(this.#examples);
   }
 
-  /** The same for a MASTER, which keeps the VIPs through a reload of its rules. */
+  /** Like `lack`, but null while the rules may only be reloading. A MASTER uses it, so that it keeps the VIPs through a reload. */
   get lastingLack(): KernelLack | null {
     return this.#isReloading && this.#reportedLack === null ? null : this.lack;
   }
@@ -110,7 +113,10 @@ export class HooksWatch {
     return { reason: 'no-forwarding', text: this.forwardingLack };
   }
 
-  /** Only a look that begins after the deadline ends it, so a stalled daemon does not act on an old result. */
+  /**
+   * Whether the rules have vanished so recently that a reload may be running. Only a check that began after the deadline ends that time, so
+   * a stalled daemon does not act on an old result.
+   */
   get #isReloading(): boolean {
     if (this.#vanishedAtMs === null) return false;
     const { flushedMsMax, reloadMsMax } = this.#options;

@@ -14,11 +14,11 @@ const culprits: ReadonlyMap<number, number> = new Map([
 
 const sequenceAdjust = FlowAttribute.sequenceAdjustOriginal | FlowAttribute.sequenceAdjustReply;
 const anyOptional = FlowAttribute.master | FlowAttribute.helper | FlowAttribute.labels;
-/** These errnos name no attribute: it may be any of them. */
+/** These errnos do not show which attribute was refused. It may be any of the optional ones. */
 const vague: ReadonlySet<number> = new Set([Errno.einval, Errno.erange]);
 
 /**
- * Which attributes to leave out when a message is tried again (rule K13).
+ * Which attributes to leave out when a refused message is tried again, so that one bad attribute does not lose the flow (rule K13).
  *
  * @param sent attributes that the refused message carried.
  * @returns `FlowAttribute` bits; 0 if the errno is not about an attribute that may be left out.
@@ -36,8 +36,8 @@ export function namesOfRefused(attributes: number): readonly string[] {
 const sequenceAdjusted = ConntrackStatus.sequenceAdjust;
 
 /**
- * Whether everything is known without which the flow's packets would be falsified (rule K13): one whose sequence numbers
- * the kernel shifts must not be injected without the shift. Synproxy shifts them too, and says so by the same bit.
+ * Whether the flow may be written to a kernel. A flow with sequence adjustment must not be without its offsets, because its packets would
+ * get wrong sequence numbers (rule K13). Synproxy adjusts them too, and sets the same status bit.
  */
 export function isInjectable(flow: {
   readonly status: number;

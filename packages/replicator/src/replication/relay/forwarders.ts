@@ -16,7 +16,7 @@ type Context = Pick<
   'clock' | 'consensus' | 'counters' | 'group' | 'newId' | 'options' | 'state'
 >;
 
-/** Lets the active node of a group know which standbys forward its flows. They send reports without flows. */
+/** Lets the active node of a group know which standbys forward its packets too. Such a standby regularly sends it an empty report. */
 export class Forwarders {
   readonly members = new Set<string>();
   readonly #context: Context;
@@ -32,7 +32,11 @@ export class Forwarders {
     return this.#context.clock.nowMs() - this.#receivedAtMs < quietMsMax;
   }
 
-  /** This standby forwards. @param result by which one of its flows has just lost a conflict, for the active node to count */
+  /**
+   * Reports to the active node that this standby forwards packets.
+   *
+   * @param result the `WriteResult` with which one of its flows has just lost a conflict, for the active node to count; 0 if none has
+   */
   announce(result = 0): void {
     const { state, consensus, clock, newId, group, options } = this.#context;
     const { node, epoch } = state.group(group);

@@ -10,9 +10,12 @@ interface Context
   readonly forwarders: { readonly isShared: boolean };
 }
 
-/** Longer than `nf_conntrack_tcp_timeout_unacknowledged`, so that it outlasts every timeout that packets can shorten. */
+/**
+ * A standby counts as forwarding for this long after its last packet. That is longer than `nf_conntrack_tcp_timeout_unacknowledged`, so it
+ * outlasts every timeout that packets can shorten.
+ */
 export const quietMsMax = 600_000;
-/** Hosts still send to a former MASTER for so long. */
+/** After a failover, hosts still send to the former MASTER for this long. Those packets do not make it a forwarding standby. */
 export const latePacketsMs = 2_000;
 const countAgeMs = 250;
 
@@ -66,7 +69,7 @@ export class Forwarding {
     if (before !== undefined && (this.#packets ?? before) !== before) this.notePacket();
   }
 
-  /** @returns whether it is the first for a long time */
+  /** Notes that a packet has passed this kernel. @returns whether it is the first for at least `quietMsMax` */
   notePacket(): boolean {
     const nowMs = this.#context.clock.nowMs();
     if (nowMs < this.#latePacketsUntilMs) return false;

@@ -33,8 +33,9 @@ interface Context
 }
 
 /**
- * Brings a steering owner's expectations, and the deletes of its operator, to the active node. That makes them in its own kernel and logs them.
- * If a message is lost, the owner's next resync reports the expectation again, or restores the flow.
+ * With steering, all packets of a flow pass one firewall, its owner, which may be a standby. This class sends an owner's expectations, and
+ * the deletes that other programs make there, to the active node. That node applies them to its own kernel and logs them. If a message is
+ * lost, the owner's next resync reports the expectation again, or restores the flow.
  */
 export class OwnerChanges {
   readonly #context: Context;
@@ -45,13 +46,13 @@ export class OwnerChanges {
     this.#context = context;
   }
 
-  /** Another program has deleted a flow here. @returns whether that ends it on all firewalls */
+  /** Another program has deleted a flow in this kernel. @returns whether the delete is sent to the active node, and so replicated */
   reportDelete(entry: FlowFields): boolean {
     const isReported =
       this.#context.options.capture.foreignDeletes !== 'restore' &&
       this.#context.steering()?.isOwner;
     if (!isReported || this.#active === null) return false;
-    // Whole, so that the active node can tell it from the tuple's next flow.
+    // The delete is encoded as a create, which has the reply tuple. By that the active node can tell the flow from the tuple's next one.
     this.#next().create(entry);
     return true;
   }
@@ -68,7 +69,7 @@ export class OwnerChanges {
     return steering.ownerOf(this.#row)?.owner === this.#context.options.node;
   }
 
-  /** @returns whether this kernel decides about the expectation, because it carries the flow that has it */
+  /** Sends the change to the active node if steering passes the expectation's master flow through this kernel. @returns whether it does */
   reportExpectation(kind: number, expectation: ExpectationFields): boolean {
     if (!this.carries(expectation.master)) return false;
     if (kind === KernelEventKind.destroy) this.#next().unexpect(expectation);
@@ -76,7 +77,7 @@ export class OwnerChanges {
     return true;
   }
 
-  /** On the active node. @throws {FlowCodecError} */
+  /** Applies and logs an owner's changes on the active node. @throws {FlowCodecError} */
   async onMessage({ operations }: PeerMessage): Promise<void> {
     const { kernel, dataThread, capture } = this.#context;
     if (!capture.running) return;

@@ -13,7 +13,7 @@ import {
 } from '../kernel/entry-timeouts.ts';
 import type { Forwarders } from './forwarders.ts';
 
-/** Between an entry and its row, which are renewed one after the other. */
+/** The timeouts of an entry and its row are renewed one after the other, and may differ by this much. A larger difference shows a packet. */
 const driftSecondsMax = 30;
 /** The next dump comes within this time. */
 const dumpSecondsMax = 25;
@@ -28,7 +28,7 @@ export class UnseenPackets {
   readonly #context: Context;
   readonly #hasLostReporter: boolean;
 
-  /** One for each dump. */
+  /** Each scan makes its own instance, which checks whether a forwarding standby has become unreachable since the last scan. */
   constructor(context: Context, { members }: Forwarders) {
     const reachable = context.consensus.status().members.filter((it) => it.reachable);
     const lost = [...members].filter((id) => !reachable.some((it) => it.id === id));
@@ -37,7 +37,7 @@ export class UnseenPackets {
     this.#hasLostReporter = lost.length > 0;
   }
 
-  /** A dump shows an entry that has a row. Sets `entry`'s timeout if it renews it. */
+  /** Checks a dumped entry that has a row. If the entry is to be renewed, `entry.timeoutSeconds` is set to its new timeout. */
   inspect(slot: number, row: FlowFields, entry: FlowFields): void {
     const { table, capture, applier } = this.#context;
     const seconds = applier.timeouts.rearmedSeconds(row);
@@ -46,7 +46,8 @@ export class UnseenPackets {
       noteKeptIdle(table, slot);
       applier.note('movedAway', slot);
     } else if (entry.protocol !== Protocol.udp || !(entry.status & ConntrackStatus.assured)) return;
-    // A standby reports a stream's packets with its next resync, so the last ones are lost with it.
+    // A standby reports a UDP stream's packets only at its next resync. If it has become unreachable, that report is lost, so the stream
+    // gets its whole timeout.
     else if (!this.#hasLostReporter || entry.timeoutSeconds >= seconds) {
       this.#awaitReport(slot, row, entry);
       return;
@@ -57,8 +58,9 @@ export class UnseenPackets {
   }
 
   /**
-   * A kernel that sees one direction gives an idle connection five minutes, and does not always show why. So an entry expires only if no
-   * packet has changed its timeout since it was last renewed.
+   * Whether an established connection is about to expire too early. A kernel that sees only one direction gives an idle connection five
+   * minutes instead of days, and the entry's flags do not always show that. So every such entry is renewed once, and expires only if no
+   * packet has changed its timeout since.
    */
   #hasShortenedTimeout(
     slot: number,
@@ -76,8 +78,8 @@ export class UnseenPackets {
   }
 
   /**
-   * A stream's packet may pass a standby just before it expires here. Its NAT port must stay taken until that standby's next resync. So it
-   * gets a grace, once after each packet.
+   * A UDP stream's packet may pass a standby just before the entry expires here. Its NAT port must stay taken until that standby's next
+   * resync reports the packet. So the entry gets `graceSeconds` more, once after each packet.
    */
   #awaitReport(slot: number, row: FlowFields, entry: FlowFields): void {
     const { table, capture, applier } = this.#context;

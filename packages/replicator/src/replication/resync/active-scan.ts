@@ -19,8 +19,9 @@ import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
 import type { UnansweredFlows } from './unanswered-flows.ts';
 
 /**
- * The extended timeouts that are still to be reset in a former standby's kernel: `all`, or the `rest` after a complete resync, since a flow
- * may have begun to close while its timeout was set.
+ * Which timeouts the active node still has to reset. As a standby, it gave its copies extended timeouts. `all`: no complete resync has
+ * reset them yet. `rest`: one has, but a second checks again, because a flow may have begun to close while its timeout was being set.
+ * `none`: both are done.
  */
 export type Extensions = 'all' | 'rest' | 'none';
 
@@ -43,10 +44,13 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   readonly #gone = new FlowKeyList(this.context.options.resync.deletesMax);
   readonly #stranded = new FlowKeyList(this.context.options.resync.deletesMax);
 
-  /** The first replied flows that it has logged. Most were only new, and their events have come since. */
+  /**
+   * The first `foundMax` replied flows without a row that this scan has found. Most are merely new, and their events arrive during the
+   * scan.
+   */
   readonly #found: FlowKeyProbe[] = [];
 
-  /** The scan adds those again that still have no reply and no row. */
+  /** The unreplied flows to check. `onExtra` notes a flow again for the next scan if it still has no reply and no row. */
   protected override readonly watched = this.context.unanswered.takeAll();
 
   override get hasSurprises(): boolean {
@@ -60,7 +64,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     this.digest = null;
     await super.run(observer);
     while (this.#gone.count > 0 && !isOver()) await this.#reportGone(this.#gone.takePage());
-    // Their next packets create new entries, with a NAT address that works here.
+    // The stranded flows are deleted from the kernel too. Their next packets create new entries, with a NAT address that works here.
     while (this.#stranded.count > 0 && applier.writesKernel && !isOver()) {
       const flows = this.#stranded.takePage();
       await kernel.order(Reason.delete, flows);
@@ -94,7 +98,8 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     const { capture, unanswered, hasLostTraffic, hasGap } = this.context;
     unanswered.note(entry);
     if (isOutdated || capture.window.pendingKind(this.key)) return false;
-    // It is the copy of a connection that the next MASTER logs itself, or this node hands it over as a standby.
+    // The VIPs have left this node. The entry is either a copy of the next MASTER's connection, which that node logs itself, or this node
+    // hands it over once it is a standby.
     if (hasLostTraffic() && !hasGap()) return false;
     if (!this.#isAdmitted(entry) || !capture.isDue(entry)) return false;
     if (isReplied(entry) && this.#found.length < foundMax)
@@ -103,13 +108,17 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     return false;
   }
 
-  /** A flow has ended only if it was here, and was missed twice or seen to be destroyed. Or its own time has run out. */
+  /**
+   * A row without an entry. A dump can skip entries, so the flow counts as ended only after a second miss or its DESTROY event. A flow that
+   * this kernel has never had is written to it instead, unless its row has expired.
+   */
   protected onMissing(slot: number, hasEvent: boolean): void {
     const { table, applier, room, capture, revoked } = this.context;
     const flags = table.localFlags(slot);
     if (hasEvent || capture.window.pendingKind(this.key.set(this.row)) === PendingKind.delete)
       return;
-    // Packets renew an established connection without the log. So it may live, and only lack its place here.
+    // The renewals of an established connection are not logged. So it may live although its row has expired, and be missing only because
+    // this kernel is full.
     const mayLive = (): boolean =>
       !this.#isOverdue || (room.shortage !== null && isEstablishedTcp(this.row));
     if (revoked.has(this.row)) this.#gone.add(this.row);
@@ -122,8 +131,9 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   }
 
   /**
-   * No event will delete this row. If the filter excludes it, that is meant. But an address may be a VIP that not every member knows as such
-   * yet. Then the flow lives on here, and its row goes with it.
+   * A row outside the replication filter, which no event will delete. If the configured filter excludes it, it is deleted now. But a
+   * member's address may be a VIP that not every member knows as one yet. A flow with such an address may live on here, so its row is
+   * deleted only when it has expired and the kernel lacks it.
    */
   protected override onOutsider(): void {
     const { domain } = this.context;
@@ -143,7 +153,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     return isTimed(this.row) && this.row.timeoutSeconds === 0;
   }
 
-  /** A flow that is closed, or that nobody answers, is admitted if a later packet has moved its deadline since an earlier dump. */
+  /** Whether an entry without a row is to be replicated. A closed or unreplied flow is, only if a later packet has renewed its timeout. */
   #isAdmitted(entry: FlowFields): boolean {
     const { deadlines, closedDeadlines, clock, admission } = this.context;
     const expires = isClosedTcp(entry) && !this.context.applier.timeouts.isExtended(entry);
@@ -154,7 +164,7 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     return deadlines.hasMoved(this.key, clock.nowMs(), entry.timeoutSeconds);
   }
 
-  /** A dump may skip entries, so each is looked up first. */
+  /** Deletes the rows of flows that the dump lacked. A dump may skip entries, so each flow is looked up first. */
   async #reportGone(flows: readonly FlowRecord[]): Promise<void> {
     const { kernel, touched, slice, isOver } = this.context;
     const gone = new Set(flows);

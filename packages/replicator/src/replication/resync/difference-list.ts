@@ -10,7 +10,8 @@ import { unpackArray } from '../../cluster/log/field-reader.ts';
 import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
 
 /**
- * How one side differs from the other: it lacks a flow, has one too many, or has it otherwise. The numbers are durable.
+ * How one side of a comparison differs from the other: it lacks a flow, has an extra one, or has other attributes. The numbers are stored,
+ * so they must not change.
  */
 export const DifferenceKind = { missing: 1, extra: 2, different: 3 } as const;
 
@@ -24,7 +25,7 @@ export interface Difference {
   readonly kind: DifferenceKind;
   /** `DifferingPart` bits that differ; 0 unless `different`. */
   readonly attributes: number;
-  /** As the compared side has it; as the other has it if `missing`. */
+  /** The flow as the compared side has it. If it is `missing` there, as the other side has it. */
   readonly flow: FlowRecord;
   /** The key of the flow's expectation that differs. It is not encoded. */
   readonly expectation?: string | undefined;
@@ -32,7 +33,7 @@ export interface Difference {
 
 const packr = new Packr({ useRecords: false });
 
-/** Differences of one side: all are counted, the first so many are named. */
+/** The differences that a comparison has found on one side. All are counted, and the first `namedMax` are kept with their flows in `named`. */
 export class DifferenceList {
   readonly #namedMax: number;
   readonly named: Difference[] = [];
@@ -67,7 +68,7 @@ export class DifferenceList {
     this.named.push(...other.named.slice(0, this.#namedMax - this.named.length));
   }
 
-  /** Those of flows that differed in `earlier` too. All of them, if either list lacks names. */
+  /** The differences whose flows also differed in `earlier`. If either list has more differences than it names, all are returned. */
   lasting(earlier: DifferenceList, namedMax: number): DifferenceList {
     const lasting = new DifferenceList(namedMax);
     if (this.named.length < this.count || earlier.named.length < earlier.count) {
@@ -83,7 +84,7 @@ export class DifferenceList {
     return lasting;
   }
 
-  /** The named ones, less than 256 bytes each, for `decodeDifferences`. */
+  /** Encodes the differences in `named` for `decodeDifferences`. Each takes less than 256 bytes. */
   encode(): Uint8Array {
     const kinds = this.named.map(({ kind }) => kind);
     const attributes = this.named.map((it) => it.attributes);

@@ -30,10 +30,10 @@ interface Context
   readonly ownerChanges: OwnerChanges;
 }
 
-/** Events that are remembered for one dump. The next comparison corrects what the others have outdated. */
+/** Limits the events that are remembered during one dump. A further event may cause a wrong repair, which the next comparison corrects. */
 const touchedMax = 65_536;
 
-/** One expectation that differs. A side that lacks it has the other side's record. */
+/** One expectation that differs between the table (`row`) and the kernel (`entry`). If one side lacks it, both are the other side's record. */
 interface Finding {
   readonly difference: ExpectationDifference;
   readonly row: ExpectationRecord;
@@ -41,14 +41,14 @@ interface Finding {
 }
 
 /**
- * Compares the expectations of the kernel with those of the table and repairs the side that is not authoritative. One that has a commit or
- * an event during the dump is left out.
+ * Compares the kernel's expectations with the table's, and repairs the side that is not authoritative. An expectation that has a commit or
+ * an event during the dump is skipped.
  */
 export class ExpectationComparison {
   readonly poll: ExpectationPoll;
   readonly #context: Context;
   readonly #flow = new FlowRecord();
-  /** When each row's timeout began to run. For a row of a checkpoint, that is its first comparison. */
+  /** When each row's timeout began to run. For a row that was loaded from a checkpoint, that is the time of its first comparison. */
   readonly #loggedAtMs = new WeakMap<ExpectationFields, number>();
   /** For each running dump, the keys that have had an event. */
   readonly #dumps = new Set<Set<string>>();
@@ -58,13 +58,16 @@ export class ExpectationComparison {
     this.poll = new ExpectationPoll(context, () => this.#reportUnlogged());
   }
 
-  /** @param row the table's own record */
+  /** A commit has added or changed the expectation. @param row the table's own record, not a copy */
   onLogged(row: ExpectationFields): void {
     this.#loggedAtMs.set(row, this.#context.clock.nowMs());
     if (this.#isAwaited(row)) this.poll.request();
   }
 
-  /** A flow's create clears its expectations in the table. It comes at the first reply, so the request may have made some. */
+  /**
+   * The commit that creates a flow clears its expectations in the table. But a flow is logged only at its first reply, and its request may
+   * have made expectations before that. A poll finds them again.
+   */
   onFlowCreated(slot: number): void {
     const { table } = this.#context;
     if ((table.attributes(slot) & FlowAttribute.helper) === 0) return;
@@ -77,7 +80,7 @@ export class ExpectationComparison {
       if (keys.size < touchedMax) keys.add(expectationKey(expectation));
   }
 
-  /** @param truth of the round that this comparison belongs to; nothing is repaired if it has changed meanwhile. */
+  /** @param truth the authoritative side when the resync began. If that has changed by the end of the dump, nothing is repaired. */
   async run(truth: 'kernel' | 'table'): Promise<void> {
     const { applier, capture } = this.#context;
     const findings = await this.#compare();
@@ -179,7 +182,7 @@ export class ExpectationComparison {
     return Object.assign(new ExpectationRecord().copyFrom(row), { timeoutSeconds });
   }
 
-  /** The group of the flow that expects, which is then in `#flow`; null if the table lacks it. */
+  /** Whether the master flow is in this traffic group or another; null if the table lacks it. It leaves the flow's row in `#flow`. */
   #ownerOf(master: FlowKeyFields): 'own' | 'other' | null {
     const { table, selectors, group } = this.#context;
     const slot = table.find(master);

@@ -3,12 +3,12 @@ import type { NodeContext } from '../../cluster/log/node-context.ts';
 
 const pauseMsMin = 20;
 const pauseMsMax = 1_000;
-/** A pause is so many times the last poll's duration, and this fraction of the time since the last request. */
+/** The pause between polls grows with this multiple of the last poll's duration, and with this fraction of the time since the last request. */
 const pauseFactor = 10;
 
 /**
- * Paces the dumps that find what no event reports. A SIP REGISTER makes an inactive expectation, and the registrar's answer silently
- * activates it. So a requested poll is repeated while an answer is outstanding.
+ * Schedules dumps of the kernel's expectations, to find changes that cause no event. For example, a SIP REGISTER makes an inactive
+ * expectation, and the registrar's answer activates it without an event. So a requested poll is repeated while an expectation is inactive.
  */
 export class ExpectationPoll {
   readonly #dependencies: Pick<NodeContext, 'clock' | 'logger'>;
@@ -32,7 +32,7 @@ export class ExpectationPoll {
     if (this.#running === null) this.#alarm.set(this.#requestedAtMs + this.#pauseMs);
   }
 
-  /** Resolves when the activations so far are reported. */
+  /** Runs a due poll at once. Resolves when the expectations that the kernel has activated so far are reported. */
   async flush(): Promise<void> {
     await this.#running;
     await this.#start();

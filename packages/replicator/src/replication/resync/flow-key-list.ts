@@ -1,12 +1,12 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord, PROBE_WORDS_MAX } from '@raftwall/flow-table';
 import { KeyQueue } from '../flows/key-queue.ts';
 
-/** Flows that a round has found, by key, up to a number: the next round finds the others. */
+/** The keys of the flows that a resync has collected, up to a limit. The next resync finds the flows beyond it. */
 export class FlowKeyList {
   readonly #flowsMax: number;
   readonly #queue: KeyQueue;
   readonly #probe = new FlowKeyProbe();
-  /** There were more than it has room for. */
+  /** A flow was left out because the list was full. */
   wasCut = false;
 
   constructor(flowsMax: number) {
@@ -18,14 +18,14 @@ export class FlowKeyList {
     return this.#queue.count;
   }
 
-  /** Whether there was room. */
+  /** @returns false if the list is full */
   add(flow: FlowFields): boolean {
     const isIn = this.count < this.#flowsMax && this.#queue.push(this.#probe.set(flow));
     if (!isIn) this.wasCut = true;
     return isIn;
   }
 
-  /** Takes the oldest out, as many as fit one send. Only their keys are set. */
+  /** Removes and returns the oldest flows, as many as fit into one netlink batch. Only their keys are set. */
   takePage(): FlowRecord[] {
     return Array.from({ length: Math.min(250, this.count) }, () => {
       const flow = new FlowRecord();

@@ -5,7 +5,7 @@ import type { Scan, Truth } from './scan.ts';
 const pauseSecondsMax = 600;
 /** A look-up costs as much as so many entries of a dump. */
 const lookupCost = 3;
-/** While nothing changes, this many pauses lie between two full resyncs. */
+/** While no flow changes, the pause between two full resyncs is this many times as long. */
 const pausesAtRest = 6;
 const restPollMs = 1_000;
 
@@ -17,7 +17,7 @@ export class FullPace {
   #dueMs = 0;
   #dropsSeen = 0;
   #isFullRequired = false;
-  /** Until then, a full resync waits while `#changes` is as it was before the last one. */
+  /** Until this time, a full resync is put off as long as `#changes` is still `#changesSeen`, its value at the start of the last one. */
   #restUntilMs = 0;
   #changesSeen = '';
 
@@ -39,13 +39,13 @@ export class FullPace {
     this.#isFullRequired = true;
   }
 
-  /** A full resync begins. It may miss what happens from now on. */
+  /** A full resync begins. It may miss later changes and drops, so those count toward the next one. */
   begin(): void {
     [this.#dueMs, this.#isFullRequired, this.#dropsSeen] = [0, false, this.#drops];
     [this.#restUntilMs, this.#changesSeen] = [0, this.#changes];
   }
 
-  /** A full resync has ended. */
+  /** Plans the next full resync after one has ended. It stays due at once if this one found unexpected flows, or look-ups would cost more. */
   plan(scan: Scan, truth: Truth): void {
     const { clock, options, kernel } = this.#context;
     const { entries } = scan.progress;
@@ -56,7 +56,7 @@ export class FullPace {
       lookupCost * scan.nearRows > entries
     )
       return;
-    // No packet renews a standby's established connections.
+    // No packet renews a standby's established connections, so the next full resync must come well before the first of them expires.
     const leftSeconds =
       truth === 'table'
         ? Math.min(scan.farSeconds, kernel.timeouts().tcpEstablishedSeconds)
@@ -69,14 +69,14 @@ export class FullPace {
       this.#restUntilMs = clock.nowMs() + Math.min(pausesAtRest * pauseMs, pauseMsMax);
   }
 
-  /** It differs after any event or commit. The count shows the entries that have come or gone without an event. */
+  /** A fingerprint that changes with every event and commit. The kernel's count covers the entries that come or go without an event. */
   get #changes(): string {
     const { counters, kernel } = this.#context;
     const { events, operationsApplied, earlyCopies } = counters;
     return JSON.stringify([events, operationsApplied, earlyCopies, kernel.count()]);
   }
 
-  /** The flows that were left to a resync. */
+  /** How many flows or messages have been dropped so far. Only a full resync finds their flows. */
   get #drops(): number {
     const { tableFull, malformedMessages, relayDropped } = this.#context.counters;
     return tableFull + malformedMessages + relayDropped;

@@ -12,11 +12,11 @@ import { DifferenceKind, DifferenceList } from './difference-list.ts';
 import { Scan, type ScanContext } from './scan.ts';
 
 interface Context extends ScanContext, Pick<GroupContext, 'tenure'> {
-  /** For a MASTER that cannot become active: its entries need their real timeouts all the same. */
+  /** Whether the scan also resets the extended timeouts of copies. A MASTER that cannot become active still needs normal timeouts. */
   readonly endsExtensions: boolean;
 }
 
-/** Differences that are remembered by name. */
+/** Limits the differences that are kept with their flows. Further ones are only counted. */
 const foundMax = 4_000;
 
 /** A scan that repairs neither side. It lists the differences for `verify`, and notes the rows that the kernel lacks for a promotion. */
@@ -26,13 +26,14 @@ export class Inspection extends Scan<Context> {
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
     const { table, applier, endsExtensions } = this.context;
     const [{ timeouts }, { row }] = [applier, this];
-    // A stray entry's own event must not hide it. But a recent SYN may begin the tuple's next connection.
+    // Whether the entry is of another connection than the row. A stray entry (see `isStray`) counts even if it has had an event during the
+    // dump. A recent SYN does not, because it may begin the tuple's next connection.
     const isOther = isOutdated
       ? isStray(entry, row) && stageOf(entry) !== TcpState.synSent
       : timeouts.isEarlierUse(entry, row) || !sameReply(entry, row);
-    // In a tenure, an entry that has followed the row's is the later one.
+    // If this MASTER's kernel has had the row's connection, the other entry is the later one, and the row must not be written over it.
     if (isOther && !this.#hasLeft(this.flagsBefore)) noteAbsent(table, slot);
-    // In a split brain, some of the packets pass the other MASTER.
+    // In a split brain, some of the packets pass the other MASTER, so the entry needs `be_liberal`.
     if (endsExtensions && checksWindows(entry)) applier.note('movedAway', slot);
     if (isOutdated) return;
     if (
@@ -59,7 +60,8 @@ export class Inspection extends Scan<Context> {
 
   protected onMissing(slot: number, hasEvent: boolean): void {
     const { table, applier } = this.context;
-    // On a MASTER the event may be of a stray entry. If it is not, the promotion's create only fails.
+    // An event during the dump usually means that the kernel has the flow after all. But on a MASTER the event may be of a stray entry, so
+    // the row still counts as missing. If that is wrong, the promotion's create just fails.
     const mayBeStray = applier.mode === 'addOnly' && this.row.protocol !== Protocol.tcp;
     if ((hasEvent && !mayBeStray) || this.#hasEnded(this.row)) return;
     this.counts.created += 1;
@@ -69,13 +71,13 @@ export class Inspection extends Scan<Context> {
     if (hasLeft) noteDeleteDue(table, slot);
   }
 
-  /** The kernel lacks the row's connection. Whether it has ended here, and so must not be written again. */
+  /** For a row whose connection the kernel lacks: whether that connection has ended here, and so must not be written again. */
   #hasLeft(flags: number): boolean {
     const wasInKernel = (flags & (RowFlag.inKernel | RowFlag.destroyedHere)) !== 0;
     return wasInKernel && !(flags & RowFlag.needsRestore) && this.context.tenure.hasEnded(this.row);
   }
 
-  /** Each kernel expires a closed connection at its own time, which is no difference. */
+  /** Whether the flow is a closed connection that may have expired here. Each kernel expires those at its own time, which is no difference. */
   #hasEnded(flow: FlowFields): boolean {
     return isClosedTcp(flow) && (this.context.isShared || !outlives(flow));
   }

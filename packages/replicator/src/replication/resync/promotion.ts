@@ -26,10 +26,13 @@ interface Context
   readonly resync: Resync;
 }
 
-/** Of one turn of the loop: heartbeats and timers wait meanwhile. */
+/** How long a walk of the table may run in one turn of the event loop. Heartbeats and timers wait meanwhile. */
 const sliceMs = 5;
 
-/** Rule K8: a kernel gets the rows that it has not had before it becomes authoritative. That begins its tenure. */
+/**
+ * Prepares a new MASTER's kernel to become authoritative: it first gets every row that it has not had yet (rule K8). Otherwise the active
+ * node's resync could delete those rows. That begins the kernel's `Tenure`.
+ */
 export class Promotion {
   readonly #context: Context;
   readonly #flow = new FlowRecord();
@@ -39,7 +42,10 @@ export class Promotion {
     this.#context = context;
   }
 
-  /** A snapshot is about to replace the table. The log has deleted the rows that it lacks, so they have to leave the kernel too. */
+  /**
+   * A snapshot is about to replace the table, and does not show which rows the log has deleted. Those have to leave the kernel too, so
+   * every old row is passed to `onRemoved`. The applier checks each delete against the new table before it sends it.
+   */
   forgetTable(onRemoved: (row: FlowFields) => void): Promise<void> {
     this.forget();
     return this.#visitRows((slot) => {
@@ -48,7 +54,7 @@ export class Promotion {
     });
   }
 
-  /** The traffic has left. This kernel's TCP windows go stale, and it would take the packets for INVALID when they return. */
+  /** The traffic has left this node, so its entries get `be_liberal`. Their TCP windows go stale, and returning packets would be INVALID. */
   onDemoted(): Promise<void> {
     const { table, applier } = this.#context;
     return this.#visitRows((slot) => {
@@ -59,12 +65,12 @@ export class Promotion {
     });
   }
 
-  /** The flags no longer show what the kernel has. */
+  /** The rows' flags (`RowFlag`) no longer show which flows the kernel has. The next promotion needs a dump. */
   forget(): void {
     this.#context.resync.flags = 'stale';
   }
 
-  /** This node owns the epoch, and is about to capture. */
+  /** Writes the missing rows to the kernel. This node owns the epoch, and is about to start capture. */
   async run(): Promise<void> {
     const { applier, tenure } = this.#context;
     const isSameMode = applier.watchMode();
@@ -101,14 +107,14 @@ export class Promotion {
     else if (applier.mode === 'active' && !hasGap() && !capture.destroys.lostAddresses.hasVip) {
       // A split brain is over, and the resync has settled its differences. So a tenure without a rival begins.
       if (tenure.isOwnEpoch && !tenure.isUnrivaled && isMaster()) tenure.end();
-      // Or one of several VIPs has gone, and the traffic has stayed.
+      // A tenure also begins again here if the loss of one of several VIPs has ended it, and the traffic has stayed.
       if (!tenure.isRunning && isMaster()) tenure.prepare(true)();
-      // The kernel's own batches are covered anyway, so the index needs no write for each.
+      // The tenure covers this node's own batches anyway. So its index, which is stored on disk, advances only once and not for each batch.
       if (!tenure.covers(tenure.record?.sinceIndex ?? 0)) this.#advance(applier.kernelIndex);
     }
   }
 
-  /** A row that was refused for lack of capacity holds the index back. */
+  /** Records that the kernel has had every row up to this index, unless a row was refused for lack of capacity. */
   #advance(index: number): void {
     const { room, tenure } = this.#context;
     if (room.refused === 0) tenure.advance(index);
@@ -118,7 +124,8 @@ export class Promotion {
     const { applier, resync, tenure } = this.#context;
     const isSameMode = applier.watchMode();
     const beginTenure = tenure.prepare(ownsEpoch);
-    // A dump can take seconds, in which new flows would take the NAT ports of those that went with the VIPs.
+    // The flows that the kernel destroyed with a VIP are restored first. A dump can take seconds, in which new flows could take their NAT
+    // ports.
     if (resync.flags !== 'current') await this.#visitRows((slot) => this.#restoreMarked(slot));
     await this.#compare();
     await this.#visitRows((slot) => this.#prepare(slot));
@@ -139,7 +146,10 @@ export class Promotion {
     return new TimeSlice(sliceMs, clock).walk(table, visit);
   }
 
-  /** Behind the flows that expect (rule K11). What the kernel has already it refuses. */
+  /**
+   * Writes all of the group's expectations. That comes after the flows, because the kernel needs the master flow first (rule K11). The
+   * kernel refuses the expectations that it already has, which does no harm.
+   */
   async #prepareExpectations(): Promise<void> {
     const { state, table, applier } = this.#context;
     for (const expectation of state.expectations.values()) {
@@ -157,7 +167,7 @@ export class Promotion {
     if (!hasEntered && this.#context.isOwnRow(slot)) applier.enqueue(slot);
   }
 
-  /** @returns whether the kernel has destroyed the flow with an address; it is then queued */
+  /** Queues the row if it has the flag `needsRestore`, as after its NAT address was removed. @returns whether it was queued */
   #restoreMarked(slot: number): boolean {
     const { table, applier } = this.#context;
     const flags = table.localFlags(slot);

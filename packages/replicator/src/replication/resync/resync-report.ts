@@ -1,6 +1,6 @@
 import type { GroupContext } from '../group-context.ts';
 
-/** The reasons that are not plain words themselves. */
+/** The text that the log shows for a resync's reason. Other reasons are shown as they are. */
 const reasons: ReadonlyMap<string, string> = new Map([
   ['start', 'after startup'],
   ['activation', 'after becoming active'],
@@ -19,7 +19,7 @@ const reasons: ReadonlyMap<string, string> = new Map([
   ['survey', 'for doctor'],
 ]);
 
-/** The flows that the repaired side lacked, had otherwise, and had too many. */
+/** A resync's result: how many flows it has created, updated and deleted on the side that it repairs. */
 export interface ResyncCounts {
   readonly reason: string;
   readonly created: number;

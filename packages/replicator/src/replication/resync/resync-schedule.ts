@@ -22,24 +22,30 @@ interface Context
   readonly resync: Resync;
 }
 
-/** The active node's interval is a third of the shortest timeout. */
+/**
+ * The active node pauses for at most this many of its intervals. An interval is a third of the shortest conntrack timeout, so a renewal is
+ * still seen before that runs out.
+ */
 const activePausesMax = 2;
 
-/** A standby must report a stream's keepalive before the active node lets it expire, and gives its NAT port away. */
+/**
+ * A standby that forwards resyncs this many times per UDP stream timeout. It must report a stream's keepalive before the active node lets
+ * the stream expire and gives its NAT port away.
+ */
 const reportsPerTimeout = 5;
-/** Least pause between two rounds for the sake of flows that had no room. */
+/** The least pause before a resync that retries the flows for which the kernel had no capacity. */
 const roomIntervalMs = 1_000;
 
-/** A round may request the next one, and that of a small table takes no time. */
+/** The least pause between two resyncs. One may request the next, and with a small table they would otherwise run in a busy loop. */
 const pauseMsMin = 50;
 
-/** When kernel and table are compared: at every event that may have parted them, and at a pace in the background. */
+/** Decides when a resync runs: after each incident that may have made the kernel and the table differ, and periodically in the background. */
 export class ResyncSchedule {
   readonly #context: Context;
   #lastMs = 0;
-  /** Since when the node is MASTER and not active; null while it is not. Infinite once the extended timeouts are ended. */
+  /** Since when the node has been MASTER without being active, or null. Infinite once the reset of its extended timeouts has been started. */
   #forwardingSinceMs: number | null = null;
-  /** The reason of a round that is due after the pause; null: none is. */
+  /** The reason of a resync that is due after the pause; null if none is. */
   #due: string | null = null;
   #stopped = false;
 
@@ -47,7 +53,7 @@ export class ResyncSchedule {
     this.#context = context;
   }
 
-  /** A round is due now; nobody waits for it. */
+  /** Starts a resync now, and does not wait for its result. */
   request(reason: string, purpose: Purpose = 'repair', isPeriodic = false): void {
     if (this.#stopped) return;
     const { resync, clock, logger } = this.#context;
@@ -58,12 +64,12 @@ export class ResyncSchedule {
       .catch((error) => logger.error({ err: error, reason }, 'A resync failed'));
   }
 
-  /** A round is due after the usual pause. A node that keeps losing its quorum for lack of CPU must not spend more of it. */
+  /** Requests a resync after the usual pause. A node that keeps losing its quorum for lack of CPU must not resync at once each time. */
   requestSoon(reason: string): void {
     this.#due = reason;
   }
 
-  /** Starts a round in the background if its time has come. */
+  /** Starts a resync in the background if one is due. */
   check(isMaster: boolean): void {
     const { resync, room, clock } = this.#context;
     this.#endExtensions(isMaster);
@@ -78,7 +84,7 @@ export class ResyncSchedule {
       );
     } else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
     else if (sinceMs >= roomIntervalMs && room.refused && room.capacity) this.request('room');
-    // Closed flows would return to the log if this node took over first.
+    // Entries without a row are deleted as soon as that is allowed. If this node took over first, it would log those ended flows again.
     else if (this.#isCleaningDue) this.request('cleaning');
   }
 
@@ -88,7 +94,10 @@ export class ResyncSchedule {
     return mayClean() || (resync.hasCopiesLeft && mayDeleteCopies(this.#context));
   }
 
-  /** A kernel that sees the packets needs no extended timeouts, whichever node owns the epoch. */
+  /**
+   * Resets the extended timeouts of a MASTER that has not become active within `rearmAfterMasterMs`, as without a quorum. Its kernel sees
+   * the packets, so it needs no extension.
+   */
   #endExtensions(isMaster: boolean): void {
     const { applier, clock, resync, logger, options } = this.#context;
     if (!isMaster || applier.mode !== 'addOnly') {
@@ -104,7 +113,10 @@ export class ResyncSchedule {
     });
   }
 
-  /** The active node has to see a timeout renewed before it runs out elsewhere. Without such flows it resyncs as rarely as a standby. */
+  /**
+   * Whether the periodic resync is due. The active node resyncs more often, because it must log a renewed timeout before the old one runs
+   * out on the other nodes. If no flow is near its expiry and no event has come, it resyncs as rarely as a standby.
+   */
   #isBackgroundDue(sinceMs: number): boolean {
     const { intervalMs, activeIntervalMs, unfinishedIntervalMs } = this.#context.options.resync;
     const { applier, resync, hasGap, isForwarding } = this.#context;
@@ -125,7 +137,7 @@ export class ResyncSchedule {
     return (sinceMs >= intervalMs && resync.needsDump) || !resync.isAtRest;
   }
 
-  /** So many times as long as the round before that the rounds take little of the CPU, but no longer than in the background. */
+  /** The pause after a resync. It is a multiple of that resync's duration, so that resyncs take little CPU, but at most `intervalMs`. */
   get #pauseMs(): number {
     const { intervalMs, pausePerRound } = this.#context.options.resync;
     const { last } = this.#context.resync;

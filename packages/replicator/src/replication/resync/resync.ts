@@ -24,11 +24,11 @@ import { UnansweredFlows } from './unanswered-flows.ts';
 
 export interface ResyncResult extends ResyncCounts {
   readonly truth: Truth;
-  /** Whether the next round has something to mend already. */
+  /** Whether repairs are left for the next resync. */
   readonly isUnfinished: boolean;
-  /** Whether entries that the table lacks wait for the time when they may go. */
+  /** Whether the kernel has entries without a row that may not be deleted yet. */
   readonly isUnclean: boolean;
-  /** Of an inspection: the differences, the first of them by name. */
+  /** Only from an `Inspection`: the differences that it has found. */
   readonly found?: DifferenceList;
 }
 
@@ -72,28 +72,37 @@ interface Context
   readonly observe: (truth: Truth) => DumpObserver;
 }
 
-/** `repair` and `partial` are resyncs. The others are an `Inspection`. */
+/**
+ * `repair` is a resync with a full dump, and `partial` one that only looks up some flows. The others run an `Inspection`: `inspect` only
+ * notes the differences, and `endExtensions` also resets the extended timeouts of copies.
+ */
 export type Purpose = 'repair' | 'partial' | 'inspect' | 'endExtensions';
 
-/** Flows that may change while a round runs before it is called off: the next one is due soon. */
+/** A scan is abandoned when this many flows have had an event since it began. */
 const touchedMax = 1_000_000;
 const countPollMs = 700;
 
-/** Compares kernel and table, one round after the other. */
+/**
+ * Compares the kernel with the table, and repairs the side that is not authoritative. One such comparison is a *round*, and rounds run one
+ * at a time. Each uses a `Scan` that fits the node's role.
+ */
 export class Resync {
-  /** How often events were lost. The start counts. */
+  /** How often kernel events were lost. The daemon's start counts as one loss. */
   losses = 1;
-  /** As in `GroupSettings`. Until a resync has ended, the kernel may have flows that nothing else knows. */
+  /** How many of the `losses` a complete resync has made up for. While it is lower, the kernel may have flows that raftwall does not know. */
   resyncedLosses = 0;
   wasMaster = false;
-  /** A scan has shown which rows the kernel has. `stale`: their flags were forgotten since it began. */
+  /**
+   * Whether the rows' flags (`RowFlag`) show which flows the kernel has. They are `current` after a complete scan, unless they were
+   * declared `stale` again while it was `scanning`.
+   */
   flags: 'stale' | 'scanning' | 'current' = 'stale';
   last: ResyncResult | null = null;
-  /** As in the `Scan` of the last resync. */
+  /** Whether the last resync found unused copies without a row that it was not yet allowed to delete. */
   hasCopiesLeft = false;
-  /** Of the running scan, until its repairs are done. */
+  /** The progress of the running scan, until its repairs are done; null while none runs. */
   progress: (Scan['progress'] & { readonly reason: string }) | null = null;
-  /** When the last resync would have ended without its rests. */
+  /** When the last resync ended, minus the time for which `Spreading` paused it. */
   endedAtMs = 0;
   readonly pace: FullPace;
   readonly #context: Context;
@@ -104,14 +113,17 @@ export class Resync {
   readonly #touched = new KeyMemory(touchedMax);
   /** Rounds that wait for the one that runs, at most one of each purpose. */
   readonly #waiting = new Map<Purpose, Promise<ResyncResult | null>>();
-  /** The next round is only wanted by the schedule, so it may take its time. */
+  /** Only the periodic schedule has asked for the round, so it may be spread over a few seconds. */
   #isPeriodic = false;
-  /** Those that no round has ended. */
+  /** Which extended timeouts, left from this node's time as a standby, its resyncs as the active node still have to reset. */
   #extensions: Extensions = 'all';
   /** `Applier.enqueued` at the start of the last round. */
   #enqueued = 0;
   #hasEvents = false;
-  /** The kernel's count at the start of the last resync, if that found no flow near its deadline. */
+  /**
+   * The number of kernel entries at the start of the last resync. null unless that found no entry without a row, and no row near its
+   * expiry.
+   */
   #restingCount: number | null = null;
   #countedAtMs = 0;
 
@@ -122,7 +134,10 @@ export class Resync {
     this.pace = new FullPace(context);
   }
 
-  /** Where packets pass several kernels, only a dump shows which connections each one carries. */
+  /**
+   * Whether the next periodic resync needs a full dump, and not only look-ups. One case is that packets pass several firewalls: only a dump
+   * then shows which connections this one carries.
+   */
   get needsDump(): boolean {
     const { applier, forwarders, isForwarding, hasGap } = this.#context;
     if (this.pace.isDue || this.last?.isUnfinished || this.losses !== this.resyncedLosses)
@@ -138,13 +153,16 @@ export class Resync {
     if (this.#hasEvents || this.#restingCount === null) return false;
     const { clock, kernel } = this.#context;
     if (clock.nowMs() - this.#countedAtMs < countPollMs) return true;
-    // Entries may have been told to emit no events.
+    // A rule may have switched off the events of some entries, so the number of entries is checked too.
     if (this.#restingCount !== kernel.count()) return false;
     this.#countedAtMs = clock.nowMs();
     return true;
   }
 
-  /** A snapshot hides which flows were closed or deleted while raftwalld was down. So no entry of that time is handed over. */
+  /**
+   * Keeps the first resync after a start from reporting entries without a row to the active node. Call it when a snapshot arrives. That
+   * hides which flows were closed or deleted while raftwalld was down, so the report could bring those back.
+   */
   forgoHandOver(): void {
     if (this.resyncedLosses > 0) return;
     this.resyncedLosses = 1;
@@ -157,7 +175,7 @@ export class Resync {
     if (this.#context.applier.mode === 'active') this.#unanswered.note(entry);
   }
 
-  /** An event came for this flow while a dump runs: what the dump says of it may be older. */
+  /** Notes an event of the flow. A running dump may show an older state of it, so the scan does not trust the dump for this flow. */
   noteEvent(flow: FlowFields): void {
     this.#hasEvents = true;
     if (isClosedTcp(flow) && flow.timeoutSeconds > 0)
@@ -171,9 +189,9 @@ export class Resync {
   }
 
   /**
-   * Runs one round behind the one that runs; whoever asks before it has begun shares it.
+   * Runs a round after the running one. Callers that ask for the same purpose before it has begun share it.
    *
-   * @returns what it found, or null if neither side may be repaired now.
+   * @returns the round's result, or null if neither side may be repaired now
    */
   run(reason: string, purpose: Purpose, isPeriodic = false): Promise<ResyncResult | null> {
     this.#isPeriodic = isPeriodic && this.#waiting.size === 0;
@@ -214,7 +232,7 @@ export class Resync {
       publish();
       if (applier.mode !== 'active') dataThread.watch(true);
       if (observer !== null && capture.running && proxySockets) await proxySockets.refresh();
-      // The data thread may have closed or young connections to report.
+      // The data thread may still hold back the events of connections that are new or have just closed.
       await readEvents(kernel, clock);
       // A row that is being written would look like a difference.
       await applier.drained();
@@ -245,14 +263,14 @@ export class Resync {
     }
   }
 
-  /** Nothing waits for the running round, and no difference is known. */
+  /** Whether the running round may pause between its slices: it is periodic, nothing waits for it, and no difference is known. */
   get #mayRest(): boolean {
     const { rounds, applier, hasGap } = this.#context;
     if (!this.#isPeriodic || rounds.waiting > 0 || this.last?.isUnfinished) return false;
     return this.losses === this.resyncedLosses && !applier.isBehind && !hasGap();
   }
 
-  /** A whole resync is done, in one role. The flows that only this kernel had are on their way to the log. */
+  /** Records that a full resync has ended without a change of role. The flows that only this kernel had are on their way to the log. */
   #confirm(scan: Scan, truth: Truth, losses: number): void {
     const { applier, publish } = this.#context;
     if (this.flags === 'scanning') this.flags = 'current';

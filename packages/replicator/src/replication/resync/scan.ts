@@ -49,11 +49,11 @@ export interface ScanContext
   /** The flows that have had an event since the scan began. */
   readonly touched: KeyMemory;
   readonly slice: TimeSlice;
-  /** Whether the role has changed, or too many flows have. The scan then proves nothing. */
+  /** Whether the scan is abandoned, because the role has changed or too many flows have had events. It then proves nothing. */
   readonly isOver: () => boolean;
   /** Packets pass both this kernel and another. */
   readonly isShared: boolean;
-  /** Instead of a dump, it looks up the rows that are near their deadline, or that the kernel may lack. */
+  /** A partial scan makes no dump. It looks up only the rows that are near their expiry, or that the kernel may lack. */
   readonly isPartial: boolean;
 }
 
@@ -69,24 +69,24 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   /** The flows that were missing, different and extra on the side that is repaired. */
   readonly counts = { created: 0, updated: 0, deleted: 0 };
   readonly progress = { entries: 0, entriesExpected: 0, rows: 0, rowsExpected: 0 };
-  /** The entries without a row, and the rows near their deadline. Packets renew those without an event. */
+  /** How many entries have no row, and how many rows are near their expiry. Packets renew both kinds without an event. */
   extras = 0;
   nearRows = 0;
-  /** The least time that the entry of any other row has left. */
+  /** The shortest remaining timeout among the entries whose rows do not count in `nearRows`. */
   farSeconds = Infinity;
-  /** Packets can change more than the timeout of some entry, without an event. */
+  /** Whether the kernel has an entry in which packets can change more than the timeout without an event (see `changesSilently`). */
   hasSilentFlows = false;
   /** `isUnfinished`: repairs remain. `isUnclean`: there are extra entries that may not be deleted yet. */
   isUnfinished = false;
   isUnclean = false;
-  /** Some of those are copies that no packet has used. */
+  /** Whether some of the extra entries that may not be deleted yet are copies that no packet has used. */
   hasCopiesLeft = false;
   protected readonly context: Context;
   protected readonly row = new FlowRecord();
   protected readonly key = new FlowKeyProbe();
-  /** Of the row in `onPair`, before the scan came to it. */
+  /** For `onPair`: the flags that the row had before this scan changed them. */
   protected flagsBefore = 0;
-  /** Of the entries that have a row. null once a difference is known, which saves hashing the rest. */
+  /** The digest of the dumped entries that have a row. null once a difference is known, which saves hashing the rest. */
   protected digest: FlowDigest | null = new FlowDigest();
   /** The keys of flows without a row that a partial scan checks too. */
   protected readonly watched: FlowKeyList | null = null;
@@ -106,12 +106,12 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     try {
       const onPage: PageReader = (page) => (isOver() ? undefined : this.#onPage(page, observer));
       await kernel.dump(onPage, slice.rest);
-      // The dump has made the kernel destroy its expired entries.
+      // A dump makes the kernel destroy its expired entries. Their events are handled before the rows are judged.
       await readEvents(kernel, this.context.clock);
       await this.afterDump();
       isDumpWhole = true;
     } finally {
-      // Half a dump leaves flags too.
+      // The table is walked even after a failed dump, to clear the flag `dumped` of the rows that the dump has reached.
       await slice.walk(
         table,
         (slot) => this.#onRow(slot, isDumpWhole),
@@ -126,7 +126,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   /** Call it after `run`. Then `counts` are final. */
   async finishRepairs(): Promise<void> {}
 
-  /** It has found flows that no event or commit has shown, so there may be more. */
+  /** Whether the scan has found differences that no event or commit explains. There may then be more, so the next resync is a full one too. */
   get hasSurprises(): boolean {
     return false;
   }
@@ -135,7 +135,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   protected abstract onPair(slot: number, entry: FlowFields, isOutdated: boolean): void;
   /** An entry without a row. @returns whether the table is about to have it */
   protected abstract onExtra(entry: FlowFields, isOutdated: boolean): boolean;
-  /** A row without an entry, unless it has changed meanwhile. */
+  /** A row without an entry, which is in `row`. It is not called for a row that has changed since the scan began. */
   protected abstract onMissing(slot: number, hasEvent: boolean): void;
   /** A row that the replication filter no longer takes, or of another group. */
   protected onOutsider(): void {}
@@ -187,7 +187,10 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     );
   }
 
-  /** They may show a difference that no single flow has shown. With several groups, the dump's lacks the other groups. */
+  /**
+   * Compares the digests of the dump and the table, which may show a difference that the comparison of single flows has missed. It is
+   * skipped with several traffic groups, because the dump's digest lacks the other groups.
+   */
   #compareDigests(): void {
     const { table, selectors, counters, logger } = this.context;
     this.#checkDigest();
@@ -219,7 +222,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     const { table, touched, revoked } = this.context;
     const slot = table.findProbe(this.key.set(entry));
     const hasEvent = !touched.isEmpty && touched.has(this.key);
-    // The event of the tuple's next connection was lost.
+    // If the key is revoked and the kernel still has an entry, that is the tuple's next connection, whose NEW event was lost.
     if (!hasEvent) revoked.forget(entry);
     this.hasSilentFlows ||= changesSilently(entry);
     if (slot < 0) {
@@ -230,7 +233,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     else this.farSeconds = Math.min(this.farSeconds, entry.timeoutSeconds);
     const isRowNewer = this.#isRowNewer(slot);
     table.read(slot, this.row, nowMs);
-    // A related flow that has outlived its master is created without it.
+    // A related flow that has outlived its master is created without the master, so its digest differs from the row's.
     if (isRowNewer || this.row.attributes & ~entry.attributes & FlowAttribute.master)
       this.digest = null;
     this.digest?.add(entry);
@@ -259,7 +262,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   }
 }
 
-/** A helper shifts sequence numbers, SCTP gets new tags, and a flow leaves its flowtable. */
+/** Whether the entry can change without an event: a helper adjusts sequence numbers, SCTP gets new tags, or a flow leaves its flowtable. */
 function changesSilently(entry: FlowFields): boolean {
   const hasHelper = (entry.attributes & FlowAttribute.helper) !== 0;
   return hasHelper || entry.protocol === Protocol.sctp || isOffloaded(entry);

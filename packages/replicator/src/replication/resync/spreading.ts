@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/ports.ts';
 import { pause } from '../../base/tasks.ts';
 
-/** After each slice of about 2 ms. */
+/** The pause after each slice of work, which takes about 2 ms. */
 const restMs = 20;
-/** A resync that is larger does the rest of its work without a pause. */
+/** Limits the sum of one resync's pauses. The remaining work is then done without any. */
 const restedMsMax = 3_000;
 
 /** Spreads a periodic resync over a few seconds. In one piece it would take a whole core, and on a small machine new flows would wait for that. */

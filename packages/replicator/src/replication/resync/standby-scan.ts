@@ -23,7 +23,10 @@ interface Context extends ScanContext, StandbyFacts, Pick<GroupContext, 'mayClea
   readonly role: Role;
 }
 
-/** A ready standby has every flow of the active node as a row or a pending record. Any other copy is over, and a move would bring it back. */
+/**
+ * Whether this standby may delete the copies that have no row. Once it is ready, it has every flow of the active node as a row or a pending
+ * record. So any other copy is of a flow that has ended, and a failover would bring that flow back.
+ */
 export function mayDeleteCopies(context: StandbyFacts): boolean {
   const { applier, consensus, state, group, options, isReady, isForwarding } = context;
   const { node, promoted, released } = state.group(group);
@@ -33,11 +36,11 @@ export function mayDeleteCopies(context: StandbyFacts): boolean {
 }
 
 /**
- * A standby's resync, which also hands over the flows that only it has. It only marks keys: if the planner would do something about a dumped
- * entry, the data thread looks that entry up and plans again.
+ * A standby's resync. It repairs the kernel from the table, and reports to the active node the flows that only this kernel has. The scan
+ * itself only queues keys: if the planner would act on a dumped entry, the data thread looks that entry up and plans again.
  */
 export class StandbyScan extends Scan<Context> {
-  /** Assumes that there is no pending record, so some keys are queued without need. */
+  /** The planner's input, reused for each entry. It assumes that the flow has no pending record, so some keys are queued without need. */
   readonly #wanted = {
     reason: 0,
     flow: this.row as FlowFields,
@@ -56,7 +59,7 @@ export class StandbyScan extends Scan<Context> {
     hasRaced: false,
   };
   readonly #deletesMax = this.context.options.resync.deletesMax;
-  /** The rows that the kernel lacked, until they are counted. The table's size limits it. */
+  /** The keys of the rows that the kernel lacked, until `finishRepairs` counts them. The table's size bounds this queue. */
   readonly #missing = new KeyQueue(Infinity);
   #hasMissing = false;
   #deletes = 0;
@@ -87,7 +90,7 @@ export class StandbyScan extends Scan<Context> {
       this.#reports += 1;
       applier.end(entry, Reason.extra);
     } else if (action === 'delete' && !isOutdated) {
-      // The planner reports an admitted entry that packets have used.
+      // The planner would have reported an admitted entry that packets have used. So an admitted entry that it deletes is an unused copy.
       const isCopy = role.isAdmitted(entry);
       if (!mayClean() && !(isCopy && mayDeleteCopies(this.context))) {
         this.isUnclean = true;
@@ -103,7 +106,7 @@ export class StandbyScan extends Scan<Context> {
       logger.info({ flows: this.#reports }, 'handing over flows that only this node has');
     if (this.#reports + this.#deletes > 0) await applier.drained();
     this.counts.deleted = applier.ends.deletedExtras;
-    // If none of them can be deleted, resyncs would never pause.
+    // Extra entries beyond the limit count only if this scan has deleted some. If none can be deleted, resyncs would otherwise never pause.
     this.isUnfinished =
       applier.ends.hasLeftovers || (this.#deletes > this.#deletesMax && this.counts.deleted > 0);
   }
@@ -112,7 +115,7 @@ export class StandbyScan extends Scan<Context> {
     return this.#hasMissing || this.counts.deleted > 0;
   }
 
-  /** The kernel may refuse a row, as when it is full. */
+  /** Counts the missing rows that the kernel has now. It may have refused some, as when it is full. */
   override async finishRepairs(): Promise<void> {
     const { applier, table, slice } = this.context;
     await applier.drained();

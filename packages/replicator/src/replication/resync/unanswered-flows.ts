@@ -3,7 +3,7 @@ import { handshakeProtocols } from '../flows/admission.ts';
 import { isReplied } from '../flows/tcp-tracking.ts';
 import { FlowKeyList } from './flow-key-list.ts';
 
-/** Their keys take 20 to 50 bytes each. */
+/** Limits the remembered flows. A key takes 20 to 50 bytes. */
 const flowsMax = 65_536;
 
 /**
@@ -13,7 +13,7 @@ const flowsMax = 65_536;
 export class UnansweredFlows {
   #keys = new FlowKeyList(flowsMax);
 
-  /** false after more flows than it can keep. Only a dump finds the others. */
+  /** false if there were more unreplied flows than `flowsMax`. Only a dump finds the others. */
   get isComplete(): boolean {
     return !this.#keys.wasCut;
   }

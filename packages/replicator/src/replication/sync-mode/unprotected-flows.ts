@@ -11,10 +11,10 @@ type Context = Pick<GroupContext, 'kernel' | 'clock' | 'logger' | 'counters'>;
 
 const Note = { counted: 1, new: 2 } as const;
 const flowsRemembered = 1 << 17;
-/** The events and the resync of the flows from before a change of the rules come within this time. */
+/** After a change of the replication rules, older flows still show up in events and in the resync for this long. They are not counted. */
 const changeMs = 3_000;
 const expectedMs = 1_000;
-/** The kernel's queue holds no more packets. Further flows are counted at once. */
+/** The kernel's packet queue holds no more packets than this, so no more flows can be waiting. Further flows are counted at once. */
 const flowsMax = 4_096;
 const logIntervalMs = 60_000;
 
@@ -31,7 +31,10 @@ const causes: Readonly<Record<UnprotectedReason, string>> = {
 /** Counts and logs the flows in mode `sync` of which a reply has passed before they were replicated. */
 export class UnprotectedFlows {
   readonly #context: Context;
-  /** Their events show a reply. Events and packets come through different sockets, so the kernel may still hold that. */
+  /**
+   * The flows whose events show a reply that the data thread has not held yet. Events and packets come through different sockets, so that
+   * reply may still be in the kernel's queue. A flow is counted unless `onHeld` follows within `expectedMs`.
+   */
   readonly #expected: WaitingList<FlowFields>;
   readonly #dumped = new Map<string, FlowFields>();
   #notes: KeyMemory | null = null;
@@ -50,7 +53,7 @@ export class UnprotectedFlows {
     this.#expected.clear();
   }
 
-  /** Flows that were opened in another mode have broken no promise. */
+  /** Pauses the counting, because flows that were opened before the rules changed may have been in another mode. */
   onRulesChanged(): void {
     this.#countsFromMs = this.#context.clock.nowMs() + changeMs;
   }
@@ -58,13 +61,17 @@ export class UnprotectedFlows {
   /** The flow has a reply that the data thread has not held so far. */
   onReplied(flow: FlowFields): void {
     if (this.#context.clock.nowMs() < this.#countsFromMs) return;
-    // Every SYN-ACK is queued. Other replies are queued only until one has passed, so a queued one proves that none has.
+    // Every SYN-ACK is queued, so a TCP flow is counted at once. Other protocols' replies are queued only until one has passed. So such a
+    // flow waits: if a reply of it is still held, none has passed.
     if (flow.protocol === Protocol.tcp) this.count(flow, 'not-held');
     else if (!this.#expected.has(this.#probe.set(flow).text()))
       this.#expected.add(this.#probe.text(), copyOfFlow(flow));
   }
 
-  /** A dump shows a replied flow that the table lacks. The data thread may have held its reply, and has yet to pass that on. */
+  /**
+   * A dump shows a replied flow that the table lacks. The data thread may have held its reply without having reported that yet, so the flow
+   * is judged only after the waiting events are handled.
+   */
   onDumped(flow: FlowFields): void {
     if (this.#dumped.size === 0) queueMicrotask(() => void this.#judgeDumped());
     if (this.#dumped.size < flowsMax)
@@ -86,7 +93,7 @@ export class UnprotectedFlows {
     if (this.#expected.size > 0) this.#expected.delete(this.#probe.set(flow).text());
   }
 
-  /** The tuple belongs to another flow from now on. */
+  /** A NEW event: the tuple belongs to another flow from now on, which may be counted again. */
   onNew(flow: FlowFields): void {
     const probe = this.#probe.set(flow);
     if (this.#expected.size > 0) this.#expected.release(probe.text());
@@ -97,7 +104,8 @@ export class UnprotectedFlows {
     const { clock, logger, counters } = this.#context;
     const probe = this.#probe.set(flow);
     this.#notes ??= new KeyMemory(flowsRemembered);
-    // Several replies, events and a dump may show one flow. Only an active node learns that a tuple is used again.
+    // Several replies, events and a dump may show the same flow, which is counted once. But only an active node learns that a tuple is used
+    // again, so the other nodes count every time.
     const mayBeNew = reason === 'no-quorum' || reason === 'not-active';
     if (!mayBeNew && this.#notes.recall(probe) === Note.counted) return;
     this.#notes.remember(probe, Note.counted);
