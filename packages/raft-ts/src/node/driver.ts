@@ -476,7 +476,7 @@ function guarded<R>(stateMachine: StateMachine<R>): Pick<StateMachine<R>, 'apply
       try {
         return stateMachine.apply(entries);
       } catch (cause) {
-        throw new StateMachineFailure(`the state machine threw ${String(cause)}`, { cause });
+        throw new StateMachineFailure('the state machine threw', cause);
       }
     },
   };

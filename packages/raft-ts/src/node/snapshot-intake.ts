@@ -126,7 +126,7 @@ export class SnapshotIntake {
     const content = new WatchedContent(reader.content());
     const fail = (cause: unknown): never => {
       if (content.error !== null) throw content.error;
-      throw new StateMachineFailure('the state machine did not take up a snapshot', { cause });
+      throw new StateMachineFailure('the state machine did not take up a snapshot', cause);
     };
     const restoring = this.#beginRestore(meta, content.content, fail);
     if (restoring === undefined) this.#restored(meta, reader);

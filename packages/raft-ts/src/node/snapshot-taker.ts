@@ -107,7 +107,7 @@ export class SnapshotTaker {
     try {
       return this.#context.stateMachine.snapshot();
     } catch (cause) {
-      throw new StateMachineFailure('the state machine gave no snapshot', { cause });
+      throw new StateMachineFailure('the state machine gave no snapshot', cause);
     }
   }
 

@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import { inspect } from 'node:util';
 import { EntryType } from '../core/types.ts';
 import type { StateMachine } from '../ports.ts';
 
@@ -12,9 +13,39 @@ export interface StateSnapshots<Item> {
   readonly restore: (items: Item[]) => void;
 }
 
+/** Whether JSON gives this value back as it is. It would turn a Map into `{}`, a Date into a string, and NaN into null. */
+function survivesJson(value: unknown): boolean {
+  if (typeof value === 'number') return Number.isFinite(value);
+  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean';
+  return (
+    value === null ||
+    Array.isArray(value) ||
+    Object.prototype.toString.call(value) === '[object Object]'
+  );
+}
+
+/** @throws {TypeError} If JSON would change a part of `whole`. A property that is undefined is left out. */
+function toJson(what: string, whole: unknown): string {
+  return JSON.stringify(whole, function check(this: Record<string, unknown>, key, value) {
+    const original = this[key];
+    const isAbsent = original === undefined && key !== '' && !Array.isArray(this);
+    if (isAbsent || survivesJson(original)) return value;
+    const place = key === '' ? what : `"${key}" in ${what}`;
+    throw new TypeError(`${place} must be a JSON value, got ${inspect(original, { depth: 0 })}`);
+  });
+}
+
 /** A command as the data of a log entry. */
 export function encodeCommand(command: unknown): Uint8Array {
-  return Buffer.from(JSON.stringify(command));
+  return Buffer.from(toJson('the command', command));
+}
+
+/** Every item is encoded before this returns, because the next command may change it. */
+function encodeItems(items: Iterable<unknown>): Uint8Array[] {
+  if (typeof items !== 'object' || typeof items?.[Symbol.iterator] !== 'function') {
+    throw new TypeError('snapshots.save must return a list of items, such as [state]');
+  }
+  return Array.from(items, (item) => Buffer.from(`${toJson('an item of the snapshot', item)}\n`));
 }
 
 const decoder = new TextDecoder();
@@ -38,9 +69,7 @@ export function jsonStateMachine<Command, Result, Item>(
   if (snapshots === undefined) return machine;
   return {
     ...machine,
-    // Every item is encoded before this returns, because the next command may change it.
-    snapshot: () =>
-      Array.from(snapshots.save(), (item) => Buffer.from(`${JSON.stringify(item)}\n`)),
+    snapshot: () => encodeItems(snapshots.save()),
     restore: async (_meta, content) => {
       const lines = (await text(Readable.from(content))).split('\n').slice(0, -1);
       snapshots.restore(lines.map((line) => JSON.parse(line)));

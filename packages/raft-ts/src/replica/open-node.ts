@@ -1,12 +1,15 @@
+import { createHash } from 'node:crypto';
+import { mkdir, readdir } from 'node:fs/promises';
 import { isIPv4 } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
+import { types } from 'node:util';
 import { InvalidOptionError } from '../errors.ts';
 import { RaftNode } from '../node/raft-node.ts';
 import { type RaftNodeOptions, resolveOptions } from '../options.ts';
 import { FileSnapshotStore } from '../storage/file-snapshot-store.ts';
 import { SegmentLogStore } from '../storage/segment-log-store.ts';
-import { parseAddress } from '../transport/address.ts';
+import { isMemberAddress, parseAddress } from '../transport/address.ts';
 import type { TlsFiles } from '../transport/options.ts';
 import { TcpTransport } from '../transport/tcp-transport.ts';
 import { jsonStateMachine, type StateSnapshots } from './json-state-machine.ts';
@@ -33,7 +36,7 @@ export interface OpenNodeOptions<Command, Result, Item = never> extends RaftNode
   readonly clusterId?: string;
   /** The size of one file of the log. The default is 8 MiB. */
   readonly segmentBytes?: number;
-  /** Gets the errors that do not stop the member, such as a refused peer. The default is `process.emitWarning`. */
+  /** Gets the errors that no call can throw, such as a refused peer or a failed disk. The default is `process.emitWarning`. */
   readonly onWarning?: (error: Error) => void;
 }
 
@@ -50,12 +53,14 @@ export async function openNode<Command, Result, Item = never>(
   const { directory, id, members, snapshots } = options;
   const { clusterId = 'raft-ts', segmentBytes = 8 * 2 ** 20 } = options;
   const { onWarning = (error: Error) => process.emitWarning(error) } = options;
+  assertUsable(options);
   const { readTimeoutMs } = resolveOptions(options);
   const ownAddress = Object.hasOwn(members, id) ? members[id] : undefined;
   const listen = options.listen ?? ownAddress;
   if (listen === undefined) {
     throw new InvalidOptionError('id', 'one of members, unless listen is given', id);
   }
+  await claimDirectory(directory, id);
 
   const store = new SegmentLogStore({ directory: join(directory, 'log'), clusterId, segmentBytes });
   const transport = new TcpTransport(
@@ -79,12 +84,41 @@ export async function openNode<Command, Result, Item = never>(
       { store, transport, stateMachine, ...(snapshotStore && { snapshots: snapshotStore }) },
     );
     raft.on('snapshotFailed', onWarning);
+    raft.on('storageFailed', onWarning);
+    raft.on('failed', onWarning);
     return new Replica(raft, readTimeoutMs);
   } catch (error) {
     // The stores lock their directories, and the caller has no handle with which to close them.
     await Promise.allSettled([store.close(), snapshotStore?.close()]);
     throw error;
   }
+}
+
+/** The mistakes that a caller without types can make. */
+function assertUsable({
+  id,
+  members,
+  apply,
+}: Pick<OpenNodeOptions<never, unknown>, 'id' | 'members' | 'apply'>): void {
+  if (typeof id !== 'string') throw new InvalidOptionError('id', 'a string', id);
+  if (typeof apply !== 'function' || types.isAsyncFunction(apply)) {
+    throw new InvalidOptionError('apply', 'a function that is not async', apply);
+  }
+  for (const [member, address] of Object.entries(members)) {
+    if (isMemberAddress(address)) continue;
+    throw new InvalidOptionError(`members.${member}`, 'host:port', address);
+  }
+}
+
+/** With another member's directory, this one would take over its vote. So an empty folder in it is named after the owner's id, as a digest. */
+async function claimDirectory(directory: string, id: string): Promise<void> {
+  const owners = join(directory, 'member');
+  const name = createHash('sha256').update(id).digest('hex');
+  await mkdir(owners, { recursive: true });
+  if ((await readdir(owners)).some((owner) => owner !== name)) {
+    throw new InvalidOptionError('directory', `one that no member but ${id} has used`, directory);
+  }
+  await mkdir(join(owners, name), { recursive: true });
 }
 
 function isLoopback(address: string): boolean {

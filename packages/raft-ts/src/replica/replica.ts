@@ -35,6 +35,7 @@ export class Replica<Command, Result> {
    * Has every member apply `command`, a JSON value. It resolves when this member has applied it, with the result of `apply`.
    *
    * @throws {NotLeaderError | ProposalDroppedError | BusyError | EntryTooLargeError | ClosedError} If no member will apply it.
+   * @throws {TypeError} If JSON would change it.
    * @throws {ProposalUnknownError} If it may be applied, now or later.
    */
   async propose(command: Command): Promise<Applied<Result>> {

@@ -25,13 +25,13 @@ async function openList(options = {}) {
       state.applied++;
       return state.items.push(item);
     },
-    ...options,
     snapshots: {
       save: () => state.items,
       restore: (items) => {
         state.items = items;
       },
     },
+    ...options,
   });
   onTestFinished(() => node.close());
   return { node, state };
@@ -66,19 +66,56 @@ it('stops when apply throws, and says why', async () => {
   const apply = () => {
     throw new Error('a defect in apply');
   };
-  const { node } = await openList({ apply });
+  const warnings = [];
+  const { node } = await openList({ apply, onWarning: (it) => warnings.push(it.message) });
   await node.waitForLeader();
   await expect(node.propose(1)).rejects.toThrow();
   await expect(node.waitForLeader()).rejects.toThrow('a defect in apply');
+  expect(warnings).toEqual([expect.stringContaining('a defect in apply')]);
 });
 
 it('does not listen beyond loopback without TLS, unless it is told to', async () => {
   await expect(openList({ listen: '0.0.0.0:0' })).rejects.toThrow(/insecure.*no tls/);
 });
 
-it('names an id that is not among the members', async () => {
-  await expect(openList({ id: 'x' })).rejects.toThrow(/id.*one of members/);
+it.each([
+  [{ id: 'x' }, /^id must be one of members/],
+  [{ id: 1 }, /^id must be a string/],
+  [{ apply: undefined }, /^apply must be a function/],
+  [{ apply: async () => {} }, /^apply must be .* not async/],
+  [{ members: { a: '127.0.0.1' } }, /^members.a must be host:port/],
+])('names the option that is wrong: %o', async (options, message) => {
+  await expect(openList(options)).rejects.toThrow(message);
 });
+
+it("refuses another member's directory", async () => {
+  const members = { ...alone, b: `127.0.0.1:${await freePort()}` };
+  await (await openList({ members })).node.close();
+  await expect(openList({ members, id: 'b' })).rejects.toThrow(/no member but b has used/);
+});
+
+it('refuses a command that JSON would change', async () => {
+  const { node, state } = await openList();
+  await node.waitForLeader();
+  await expect(node.propose(undefined)).rejects.toThrow('the command must be a JSON value');
+  for (const value of [new Map(), new Date(), Number.NaN, () => 1, 1n])
+    await expect(node.propose({ value })).rejects.toThrow('"value" in the command must be');
+  await node.propose({ absent: undefined });
+  expect(state.items).toEqual([{}]);
+});
+
+it.each([[{ items: [1] }], ['[1]'], [1], [[new Set([1])]]])(
+  'takes no snapshot that would lose the state %o',
+  async (saved) => {
+    const snapshots = { save: () => saved, restore: () => {} };
+    const warnings = [];
+    const { node } = await openList({ snapshots, onWarning: (it) => warnings.push(it.message) });
+    await node.waitForLeader();
+    await node.propose(1);
+    await expect(node.raft.snapshot()).rejects.toThrow();
+    expect(warnings).toEqual([expect.stringMatching(/must (return a list|be a JSON value)/)]);
+  },
+);
 
 it('leaves the directory unlocked when it refuses other members', async () => {
   await (await openList()).node.close();

@@ -181,7 +181,7 @@ export interface KernelHooks {
  * What may be done to the kernel.
  * - `blocked`: nothing.
  * - `standby`: the kernel follows the table.
- * - `addOnly`: this node may be forwarding. Missing flows are created, and nothing is changed or deleted.
+ * - `addOnly`: this node may be forwarding. Missing flows are created. Only copies of connections that have ended are changed or deleted.
  * - `active`: the kernel is authoritative. Flows that another program deleted are restored if that is configured.
  */
 export type InjectionMode = 'blocked' | 'standby' | 'addOnly' | 'active';

@@ -91,7 +91,7 @@ export function encodeDataMessage(header: Header, body: RecordWriter | Uint8Arra
 export function decodeDataMessage({ buffer, byteOffset, length }: Uint8Array): DataMessage {
   const bytes = Buffer.from(buffer, byteOffset, length);
   const start = fixedBytes + (bytes[3] ?? 0);
-  if (length < start) throw new FlowCodecError(length, 'message is cut short');
+  if (length < start) throw new FlowCodecError(length, 'message is truncated');
   const clock = bytes.readDoubleLE(8);
   if (!Number.isSafeInteger(clock)) throw new FlowCodecError(8, 'clock is not a whole number');
   return {
