@@ -23,15 +23,21 @@ import { establish } from './planner/plan-record.ts';
 
 /** An entry that a firewall has under a held packet's tuple. */
 interface Sighting {
-  /** The firewall that has the entry. null if the flow was derived from a closing entry, so that any firewall may have seen the SYN. */
+  /**
+   * The firewall that has the entry. null if `flow` is a new handshake that was inferred from a closing entry: it is then unknown which
+   * firewall saw the SYN.
+   */
   readonly node: string | null;
   readonly isInSync: boolean;
   readonly flow: FlowRecord;
-  /** Some firewall has not answered, so the one that saw the SYN may not get the claim. No kernel would then report the end of the handshake. */
+  /**
+   * Some firewall has not answered. It may be the one that saw the SYN, and may not get the flow from `#claim` either. No kernel would then
+   * report the end of the handshake.
+   */
   readonly isUnwatched?: boolean;
   /**
-   * The entry is closing, but not yet in TIME_WAIT or CLOSE. Only a kernel in that state, which has missed the end of the close, ignores a
-   * SYN.
+   * The entry is closing, but not yet in TIME_WAIT or CLOSE. Its kernel has missed the end of the close. A kernel ignores a SYN for the
+   * tuple only in such a state.
    */
   readonly isHalfClosed?: boolean;
 }
@@ -53,12 +59,16 @@ type WriteCopies = (copies: Uint8Array, done: () => void) => void;
 
 /** The timeout of an entry that is created for a held packet. When that packet passes, it sets the protocol's own timeout. */
 const timeoutSeconds = 30;
-/** A SYN-ACK may be held this long. If it passes before the kernel has its flow, it is dropped, and TCP takes a second to repeat it. */
+/**
+ * A SYN-ACK may be held this long. If it is released before the kernel has its flow, the firewall drops it, and TCP retransmits only after
+ * a second.
+ */
 const handshakeMs = 1_000;
 
 /**
  * Asymmetric paths: holds a packet that may be the first reply to a flow which another firewall has begun, and asks all firewalls for the
- * flow. It gives the flow a generation, and releases the packet when the kernels have that. This needs neither the log nor an active node.
+ * flow. It then gives the flow a generation, a number that orders the connections of one tuple, and sends the flow to all firewalls. The
+ * packet is released when the kernels that need the flow have it. This needs neither the log nor an active node.
  */
 export class Arrivals {
   readonly #context: DataContext;
@@ -121,8 +131,8 @@ export class Arrivals {
   }
 
   /**
-   * Holds an RST or an ICMP error. If it answers an unreplied flow that only other firewalls have, this kernel gets a copy of that flow for
-   * one second, so that the packet passes. No other kernel changes.
+   * Holds an RST or an ICMP error. If the packet answers an unreplied flow that only other firewalls have, an entry of that flow is created
+   * in this kernel for one second, so that the packet passes. No other kernel changes.
    */
   holdRefusals(queue: ReplyQueue): void {
     const { ports, options } = this.#context;
@@ -135,7 +145,7 @@ export class Arrivals {
         const decide: Decide = (held, seen, isComplete) => {
           const isLocal = seen.some(({ node }) => node === options.node);
           if (!isLocal && !isComplete) return false;
-          // Two firewalls may have given out the same NAT port.
+          // Two firewalls may have given out the same NAT port. So the entry is created only if all answers show the same unreplied flow.
           const isSure = seen.every(({ flow }) => !isReplied(flow) && sameKey(flow, seen[0]!.flow));
           if (isLocal || seen.length === 0 || !isSure) gate.release([held]);
           else copies.push({ ...seen[0]!, held });
@@ -148,7 +158,7 @@ export class Arrivals {
 
   /**
    * Holds a bare ACK, with which a server answers a SYN if it still has the tuple's earlier connection. The ACK counts as the first reply
-   * if another firewall has passed that SYN. It never fetches or reopens any other flow.
+   * if another firewall has passed that SYN. In every other case the ACK is released, and no entry is created or changed for it.
    */
   holdChallenges(queue: ArrivalQueue): void {
     const { ports, options } = this.#context;
@@ -177,7 +187,8 @@ export class Arrivals {
 
   /**
    * Whether a held SYN-ACK for an established flow may be of the tuple's next connection. That happens if the close passed a firewall that
-   * has not reported it yet. No kernel shows the difference, so the flow gets a new generation, which the late close does not end.
+   * has not reported it yet. No kernel can tell this from a retransmitted SYN-ACK. So the flow gets a new generation, and a late report of
+   * the old connection's close does not end it.
    */
   #mayReopen(packet: FlowKeyFields, flow: FlowFields): boolean {
     if (!isOpenTcp(flow) || sameKey(flow, packet)) return false;
@@ -197,7 +208,7 @@ export class Arrivals {
       let answers = 0;
       const sightingsOf = (key: FlowFields): Sighting[] =>
         open.get(this.#probe.set(key).text())?.seen ?? [];
-      // After the deadline, any entry is better than none.
+      // After the deadline, a tuple for which some firewall has returned an entry is decided without the missing answers.
       const check = (isLate: boolean): void => {
         for (const { held, seen } of open.values()) {
           const isComplete = awaited.size === 0 || (isLate && seen.length > 0);
@@ -224,9 +235,9 @@ export class Arrivals {
   }
 
   /**
-   * Sends each flow to all firewalls as a claim: a record in the state after the reply, with a new generation. The reply waits until the
-   * firewall that saw the SYN has it, because the client's ACK is invalid in SYN_SENT. With SNAT it waits for all firewalls, which may have
-   * given out the same port.
+   * Sends each flow to all firewalls as a claim: the flow in the state that it has after the held reply, with a new generation. The reply
+   * is held until this kernel and the firewall that saw the SYN have written the claim, because the client's ACK is invalid in SYN_SENT.
+   * With SNAT the reply is held until all firewalls have answered, because any of them may have given out the same port.
    */
   #claim(gate: PacketGate, claims: readonly Choice[]): void {
     if (claims.length === 0) return;
@@ -238,7 +249,7 @@ export class Arrivals {
       if (isUnwatched && (isHalfClosed || known !== undefined)) establish(replied);
       this.#writer.add(replied, generations.next(known?.generation));
       if (node !== options.node) feed.counts.asymmetricFetched += 1;
-      // The claim marks the entry as replied, so the reply itself will cause no event. The main thread gets this one instead.
+      // The claim marks the entry as replied, so the reply itself will cause no event. The main thread gets this substitute event instead.
       feed.add(DataEvent.update, replied, withheld);
     }
     this.#peers.request(
@@ -262,7 +273,10 @@ export class Arrivals {
     );
   }
 
-  /** Creates short-lived copies of the flows in this kernel only, and then releases their packets. If a flow lasts, the log brings it too. */
+  /**
+   * Creates short-lived entries of the flows in this kernel only, and then releases their packets. A flow that lasts arrives later by the
+   * log.
+   */
   #copy(gate: PacketGate, copies: readonly Choice[], seconds: number): void {
     if (copies.length === 0) return;
     for (const { flow } of copies) this.#writer.add(withTimeout(flow, seconds), Reason.copy);
@@ -303,7 +317,8 @@ function choose(
 
 /**
  * Whether this kernel has an open flow with the chosen flow's NAT port. A firewall that is not in sync may give out such a port. If the
- * firewall is in sync, the local flow has just expired there, and is no rival.
+ * chosen flow's firewall is in sync, it had the local flow too, and the port was free because that flow has just expired. That is no
+ * conflict.
  */
 function hasLiveRival({ flow, isInSync }: Sighting, local: FlowFields | undefined): boolean {
   return !isInSync && local !== undefined && !isClosingTcp(local) && !sameKey(local, flow);

@@ -63,13 +63,17 @@ export class DataThreadClient {
     else if (message.kind !== 'commit' && message.kind !== 'restored') this.#early.push(message);
   }
 
-  /** Has the planner decide about a page of flows, and empties the page. @returns a `WriteResult` or a negative errno for each flow */
+  /**
+   * Sends a page of flows to the data thread, which writes them to the kernel as needed. `page` is empty afterwards.
+   *
+   * @returns a `WriteResult` or a negative errno for each flow
+   */
   write(page: RecordWriter, outageSeconds: number | null = null): Promise<Int32Array> {
     const records = page.take();
     return this.#request({ kind: 'write', records, outageSeconds }) as Promise<Int32Array>;
   }
 
-  /** Resolves when the commits so far are merged into the pending records, and the records are written to the kernel. */
+  /** Resolves when the data thread has processed all commits so far, and has written its waiting flow changes to the kernel. */
   async written(): Promise<void> {
     await this.write(this.#keys);
   }
@@ -85,7 +89,10 @@ export class DataThreadClient {
     return this.#request({ kind: 'expect', records: this.#keys.take() }) as Promise<Int32Array>;
   }
 
-  /** Starts to replicate flows in the mode `delayed` whose delay is over. Resolves when capture has the events of those that are still open. */
+  /**
+   * Starts to replicate flows in the mode `delayed` whose delay is over. Resolves when the main thread has received an event for each of
+   * them that is still open.
+   */
   openDelayed(keys: readonly FlowFields[]): Promise<unknown> {
     for (const key of keys) this.#keys.add(key);
     return this.#request({ kind: 'open', records: this.#keys.take() });
@@ -96,7 +103,7 @@ export class DataThreadClient {
     this.post({ kind: 'watch', isOn });
   }
 
-  /** The kernel as the main thread uses it. Dumps and counters are read directly, and look-ups and orders go through the data thread. */
+  /** The kernel as the main thread uses it. Dumps and counters are read directly, and look-ups and writes go through the data thread. */
   kernelOver(table: KernelTable): KernelView {
     return {
       hurry: () => this.post({ kind: 'hurry' }),

@@ -2,8 +2,8 @@ const places = 1 << 16;
 
 /**
  * Remembers when packets last closed a TCP connection in this kernel, by the hash of its key. A firewall that has missed the close may
- * still send the connection as open after its record and its row are gone, and the planner must not create it again. A newer close
- * overwrites an older one in the same slot.
+ * still send the connection as open when this node has no other trace of it, and the connection's entry must not be created again. A newer
+ * close overwrites an older one in the same slot.
  */
 export class ClosedTuples {
   /** Two numbers for each slot: the key's hash, and the time of the close. */

@@ -1,23 +1,25 @@
 /**
- * Merges each committed batch into the pending records. The data thread gets a batch before the rows that it has changed, so a record has all
- * that its row has by the time the planner compares them.
+ * Merges each committed batch into the pending records, the connections of which this node knows more than the log does. A batch also changes
+ * rows, the committed flows in the replicated table. The data thread gets the batch before it gets those rows, so a record has all that its row
+ * has by the time the planner compares them.
  *
- * An operation names only a key, and a create also a generation. What it does to the key's record depends on whose connection it is:
+ * An operation names only a key. A create also has a generation, a number that orders the connections of one tuple. The operation's effect on
+ * the key's record depends on whether both are of the same connection. A record is `logged` once the log has created its connection.
  *
  *   operation        the record is                      result
  *   create           of the same generation             The record becomes `logged`, and takes the committed flow.
  *   create           logged, or of a lower generation   The log has the tuple's next connection. The record is removed.
  *   create           of a higher generation             The record is the later connection. It stays.
  *   update, delete   not logged                         The operation is of the tuple's earlier connection. The record stays.
- *   update           logged                             The record takes the change. If the log now has all of it, it becomes `covered`.
- *   delete           logged                             The record is removed. A standby keeps a UDP flow that its packets still use.
+ *   update           logged                             The record takes the change. It becomes `covered` if the log now has all of its state.
+ *   delete           logged                             The record is removed. A standby keeps that of a UDP flow whose packets pass it.
  *
  * The class also remembers, by the hash of the key, the index of the last operation and the generation of the last create. With that,
  * `PeerRecords` recognizes a record that another firewall sent before it had seen a commit. If two keys share a bucket, a valid record
- * may be refused, and its sender repeats it.
+ * may be refused, and the sender then repeats the record.
  *
  * Invariants:
- * - Commits arrive in the order of the log, and `context.index` is the last one that the records reflect.
+ * - Commits arrive in the order of the log, and `context.index` is the index of the last commit that was merged.
  * - A committed flow is merged only into a `logged` record. So a late commit never changes the tuple's next connection.
  *
  * Example: connection 7 closes, and connection 9 takes its tuple at once. fw2 has the record of 9 when the log's update for the close of 7
@@ -48,7 +50,10 @@ import type { Pending } from './records/pending.ts';
  * create. `bucketNumbers` is its length.
  */
 const [changedAt, createdHash, created, bucketNumbers] = [0, 1, 2, 3];
-/** A covered record is kept this long, for the end of its handshake or for the main thread's write of its row. */
+/**
+ * A covered record is kept for up to this long, while it waits for its handshake to end, or for the main thread to submit its row for
+ * writing.
+ */
 const lingerMs = 2_000;
 
 export class Commits {
@@ -69,7 +74,7 @@ export class Commits {
     this.#mask = buckets - 1;
   }
 
-  /** Whether a node at this log index had merged every committed change of the key. */
+  /** Whether a node that has merged the log up to `index` is sure to have seen every committed change of the key. */
   isCurrent(key: FlowKeyProbe, index: number): boolean {
     return index >= this.#firstIndex && index >= this.#buckets[this.#bucketOf(key) + changedAt]!;
   }
@@ -135,8 +140,9 @@ export class Commits {
   }
 
   /**
-   * Applies the batch's list of connections that closed before their commit. They get no rows. So if no record closes the entry of such a
-   * connection, the main thread gets an `ended` event, and treats the entry like that of a deleted row.
+   * Applies the batch's list of connections that closed before their commit. They get no rows, so no delete will follow. This kernel may
+   * still have an open entry of such a connection. If there is no record to write the close from, the main thread gets an `ended` event,
+   * and treats the entry like that of a deleted row.
    */
   #applyClosed(creates: Uint8Array, notes: BatchNotes, resynced: ReadonlySet<Pending>): void {
     const { records, feed, index, nowMs } = this.#context;
@@ -144,7 +150,8 @@ export class Commits {
       const [key, generation] = [this.#key.set(reader.fields), notes.nextGeneration()];
       const known = records.find(key);
       this.#buckets[this.#bucketOf(key) + changedAt] = index;
-      // The batch may have created the tuple's next connection: with a later generation, or from a resync without one.
+      // The batch may have created the tuple's next connection: either with a later generation, or with none if a resync has found the
+      // connection.
       if (this.hasLogged(key, generation + 1)) continue;
       this.#noteCreate(key, generation, reader.fields);
       if (known?.generation === generation && resynced.has(known)) records.remove(known);
@@ -158,8 +165,9 @@ export class Commits {
 
   #noteCreate(key: FlowKeyProbe, generation: number, flow: FlowFields): void {
     this.#newestGeneration = Math.max(this.#newestGeneration, generation);
-    // An unreplied flow may be a stray entry (`isStray`) of an older flow that is still pending on another firewall. If its generation were
-    // remembered, `hasLogged` would refuse that older flow.
+    // An unreplied flow may be a stray entry: one that a packet of an older flow has made in a kernel that lacked that flow (`isStray`).
+    // The older flow may still be uncommitted on another firewall. If the stray entry's generation were remembered, `hasLogged` would
+    // refuse the older flow.
     if (flow.protocol !== Protocol.tcp && !isReplied(flow)) return;
     this.#buckets[this.#bucketOf(key) + createdHash] = key.hash;
     this.#buckets[this.#bucketOf(key) + created] = generation;
@@ -167,7 +175,7 @@ export class Commits {
 
   /**
    * The log has deleted the record's connection. For a protocol other than TCP, that may only be an expiry on the active node. So if
-   * packets have used the flow here since, it is reported to the active node again.
+   * packets have used the flow here since, the flow is reported to the active node again.
    */
   #onDelete(record: Pending, isRevoked: boolean): void {
     const isUsed =
@@ -183,8 +191,8 @@ export class Commits {
   /** @param generation 0 if a resync has found the flow, or a release before 0.3.0 has logged it */
   #onCreate(known: Pending, flow: FlowFields, generation: number): void {
     const { records, generations } = this.#context;
-    // After a start, the log's older creates are applied again. Such a create is of the same connection as a record that this kernel's
-    // events have made since, if their NAT is the same.
+    // After a start, the log's older creates are applied again. This kernel's events may have made a record with the same key meanwhile. If
+    // the NAT is the same, the create and the record are of one connection.
     const isReplayed =
       known.generation === 0 &&
       known.isLocal &&
@@ -243,10 +251,12 @@ export class Commits {
         return;
       }
       if (isNewer) known.loggedRevision = known.revision;
-      // The commit and the record may each have the FIN of one end. The merged record is then closed, which the log does not know yet.
+      // The commit and the record may each have the FIN of one end. The merged record is then closed. The log lacks that state, so the
+      // record has to be reported.
       if (merged === 'advanced' && known.phase > known.loggedPhase) known.noteChange(nowMs, 0);
       else this.#checkCovered(known, flow);
-      // A packet replaces a standby's extended timeout by the protocol's own. So an entry that packets have used is written again.
+      // A standby's entries get an extended timeout, but a packet resets it to the protocol's normal one. So an entry that packets have
+      // used is written again, to restore the extension.
       const isUsed = known.isLocal && !(forwards && known.phase === TcpState.lastAck);
       const isDue = merged === 'advanced' || (isUsed && known.isCovered);
       if (isDue && known.entry === 'present') records.unwritten.add(known);

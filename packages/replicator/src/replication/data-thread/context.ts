@@ -70,14 +70,17 @@ export class DataContext {
   readonly clashed: WaitingList<null>;
   deadlineMs: number;
   settings: DataSettings;
-  /** The index of the last log entry that has been merged into the pending records. */
+  /** The index of the last log entry that has been merged into `records`, which has the flows of which this node knows more than the log. */
   index = 0;
   /** True from an overrun of the kernel's event socket until events are no longer being lost. */
   isLosingEvents = false;
   /** The cached time. The clock is read once for each batch of work, and not for each event. */
   nowMs: number;
   readonly selectors: GroupSelectors;
-  /** For each traffic group: when this thread learned of the present tenure (`GroupSettings.hasTenure`). */
+  /**
+   * For each traffic group: when this thread learned of the present tenure. A tenure is the time in which this MASTER has a filled kernel
+   * and alone forwards the group's packets (`GroupSettings.hasTenure`).
+   */
   readonly #tenureSinceMs: number[] = [];
   /** A copy of the main thread's `RevokedKeys`: the keys of flows that an operator or a program has deleted on this MASTER. */
   readonly #revoked = new Set<string>();
@@ -127,7 +130,7 @@ export class DataContext {
     else this.ports.kernel.relax?.(mayRoutineWait ? 'routine' : 'none');
   }
 
-  /** Neither another firewall nor the log can take a flow, so nothing is gained by handling it at once. */
+  /** Whether this node has no quorum and no connected firewall. It then cannot replicate any flow, so events need not be read at once. */
   get isAlone(): boolean {
     return !this.settings.hasQuorum && this.settings.peers.length === 0;
   }
@@ -161,7 +164,7 @@ export class DataContext {
     });
   }
 
-  /** For each group, what the planner has to know of this firewall now. */
+  /** For each group, this firewall's present state, as input for the planner (`plan`), which chooses the kernel commands. */
   planRoles(): readonly Role[] {
     const { timeouts, settings, generations, feed, admission } = this;
     const loss = this.isLosingEvents ? 'losing' : 'lost';
@@ -181,7 +184,7 @@ export class DataContext {
     }));
   }
 
-  /** For how long this daemon has known of the group's present tenure (`GroupSettings.hasTenure`); 0 outside a tenure. */
+  /** For how long this thread has known of the group's present tenure (see `#tenureSinceMs`); 0 outside a tenure. */
   tenureMs(group: number): number {
     return this.role(group).hasTenure ? this.nowMs - this.#tenureSinceMs[group]! : 0;
   }
@@ -194,8 +197,8 @@ export class DataContext {
   }
 
   /**
-   * Whether an operator or a program has deleted the connection with this key here, and no packets pass another firewall. A record from
-   * another firewall can then only be of the deleted connection.
+   * Whether an operator or a program has deleted the connection with this key here, and no packets pass another firewall. No other firewall
+   * can then have opened a new connection with the key, so a flow that one of them sends is the deleted connection.
    */
   isRevoked(key: FlowKeyProbe, group: number): boolean {
     if (this.#revoked.size === 0 || !this.role(group).isOnlyForwarder) return false;
@@ -207,8 +210,8 @@ export class DataContext {
   }
 
   /**
-   * Whether the other firewalls can learn of this kernel's closes from the log. That is so if this node commits them itself, or if steering
-   * keeps each connection's packets on one firewall and an active node can commit them.
+   * Whether the other firewalls can learn from the log of the connections that close in this kernel. That is so if this node commits the
+   * closes itself, or if steering keeps each connection's packets on one firewall and an active node can commit the closes.
    */
   leavesToLog(group: number): boolean {
     const { hasQuorum, isSteered } = this.settings;

@@ -19,7 +19,10 @@ export { RecordReader, RecordWriter } from './messages/record-list.ts';
 export { Reason } from './planner/plan-facts.ts';
 export type { DataPorts, ToDataThread };
 
-/** For how long events are passed on at once after a `hurry`. The traffic is about to move, and its last events must be in the log first. */
+/**
+ * For how long events are passed on at once to the main thread after a `hurry` message. That message means that the traffic is about to
+ * move to another firewall, and its last events must be committed before the move.
+ */
 const hurryMs = 5_000;
 
 /**
@@ -121,7 +124,10 @@ function watch(context: DataContext, isOn: boolean): void {
   feed.expedite();
 }
 
-/** The active node learns of a move from VRRP or from the next activation, whichever comes first. */
+/**
+ * Whether the traffic has left this active node. It learns that from VRRP, or from another node's activation in the log, whichever comes
+ * first.
+ */
 function hasTrafficLeft(was: GroupSettings, is: GroupSettings): boolean {
   return was.mode === 'active' && (is.mode !== 'active' || (was.isMaster && !is.isMaster));
 }
@@ -131,11 +137,13 @@ function follow(rounds: Rounds, settings: DataSettings): void {
   const before = context.settings;
   context.setSettings(settings);
   rounds.add(() => {
-    // An empty message advances the `GenerationClock` of each newly connected firewall, and its answer advances this one. This node has to
-    // ask, because the others may not have noticed that it has restarted.
+    // The firewalls order connections by a shared logical clock (`GenerationClock`), whose time is in every message. So an empty message
+    // and its answer synchronize that clock with each newly connected firewall. This node has to begin the exchange, because the others may
+    // not have noticed that it has restarted.
     const connected = settings.peers.filter((id) => !before.peers.includes(id));
     peers.sendState(connected, [], () => {});
-    // This firewall has become MASTER, and the active node may not know that yet. The alarm asks it to commit at once.
+    // This firewall has become MASTER, and the active node may not know that yet. The alarm asks the active node to commit its waiting
+    // changes at once, so that this kernel gets them.
     if (settings.groups.some((it, at) => it.isMaster && !before.groups[at]!.isMaster))
       rounds.peerRecords.alarm.set(context.nowMs);
     for (const [group, is] of settings.groups.entries())
@@ -144,8 +152,9 @@ function follow(rounds: Rounds, settings: DataSettings): void {
       const [was, is] = [before.groups[record.group]!, settings.groups[record.group]!];
       if (record.isCovered) return;
       if (was.mode !== is.mode || was.active !== is.active) record.dueMs = 0;
-      // This firewall has become MASTER, and the end of a handshake may have been lost with the former one. Without a quorum no promotion
-      // follows that would extend the timeout of the half-open copy, so its record is written again.
+      // This firewall has become MASTER, and has a half-open entry that came from the former MASTER. The handshake may have completed there
+      // without a report. Becoming active would extend the entry's timeout, but that needs a quorum. So the flow is written again now,
+      // which gives it a long timeout.
       const isHalfOpen = record.entry === 'present' && record.phase === TcpState.synReceived;
       if (isHalfOpen && !record.isLocal && was.mode !== is.mode && is.mode === 'addOnly')
         context.records.unwritten.add(record);

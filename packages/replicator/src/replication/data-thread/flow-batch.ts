@@ -32,7 +32,8 @@ export class FlowBatch {
   /**
    * Adds up to three messages.
    *
-   * @param isUsed whether packets may replace the entry meanwhile. It is then named by its reply tuple, which they are less likely to reuse.
+   * @param isUsed whether packets may replace the entry meanwhile. The messages then identify the entry by its reply tuple, because the
+   * client's next connection is less likely to have the same one.
    */
   add(
     { action, seconds: timeoutSeconds, setsLiberal }: Command,
@@ -56,8 +57,8 @@ export class FlowBatch {
       // The kernel refuses an update whose status lacks a bit that the entry has.
       const withStatus = same === null || !hasStatusOf(same, flow);
       flow.status |= (same?.status ?? 0) & trafficStatus;
-      // A complete flow without a mark has the mark 0, which must overwrite the entry's. But the record of a logged flow may have only the
-      // attributes of one event, so a missing mark leaves the entry's mark alone.
+      // A complete flow without a mark has the mark 0, which must overwrite the entry's. But an uncommitted change of a flow that is
+      // already in the log may have only the attributes of one event. In that case a missing mark leaves the entry's mark alone.
       flow.mark = markOf(flow);
       if (write.reason !== Reason.pending || !write.record!.isLogged)
         flow.attributes |= FlowAttribute.mark;
@@ -70,7 +71,8 @@ export class FlowBatch {
   }
 
   /**
-   * Creates and deletes expectations. An inactive expectation does not replace an existing one, because a packet may have activated that.
+   * Creates and deletes expectations. An inactive expectation does not replace an existing one, because a packet may have activated the
+   * existing one.
    *
    * @returns an errno for each expectation
    */
@@ -80,7 +82,7 @@ export class FlowBatch {
     for (const reader = new RecordReader().reset(records); reader.next(); ) {
       const { expectation, tag } = reader;
       const isActive = tag === DataEvent.expected && !isInactive(expectation);
-      // The kernel may have this expectation as inactive. No request changes the flags, so it is deleted and created again.
+      // The kernel may have this expectation as inactive. No request changes the flags, so the expectation is deleted and created again.
       if (isActive && isPermanent(expectation)) batch.unexpect(expectation);
       positions.push(batch.count);
       if (tag === DataEvent.expected) batch.expect(expectation);

@@ -12,7 +12,7 @@ export class FreezeWatch {
   #ranAtMs: number;
   #frozenSinceMs: number | null = null;
 
-  /** @param onThaw starts a round, which calls `end` */
+  /** @param onThaw is called after a freeze. It must make the thread read the waiting events, and then call `end`. */
   constructor(clock: Clock, onThaw: () => void) {
     this.#ranAtMs = clock.nowMs();
     this.alarm = new Alarm(clock, () => {
@@ -25,7 +25,8 @@ export class FreezeWatch {
   /** How old an event may be that is read now; 0 without a freeze. */
   eventAgeMs(nowMs: number): number {
     if (nowMs - this.#ranAtMs >= 2 * tickMs) this.#frozenSinceMs ??= this.#ranAtMs;
-    // The extra millisecond keeps a generation that is dated back to the start of a freeze above those that are given out now.
+    // If a freeze begins now, the connections that open during it are dated back to `#ranAtMs`. The extra millisecond makes them count as
+    // later than the connections that were seen just before the freeze.
     this.#ranAtMs = nowMs + 1;
     return nowMs - (this.#frozenSinceMs ?? nowMs);
   }

@@ -24,16 +24,17 @@ import { finishRecord, finishRow } from './write-results.ts';
 
 const triesMax = 4;
 /**
- * The longest turn of the writer, because the thread reads no message while it writes. A healthy kernel takes thousands of entries in this
- * time.
+ * The time limit of a turn, one call of `writeRecords`. The limit is needed because the thread reads no message while it writes. A healthy
+ * kernel takes thousands of entries in this time.
  */
 const turnMs = 50;
 /** These errnos mean that the entry is not as the plan expected. The write is planned again after a look-up. */
 const surprises: ReadonlySet<number> = new Set([Errno.eexist, Errno.enoent, Errno.ebusy]);
 
 /**
- * Takes pending records and rows through `plan` into the kernel, with one batch in flight. Netlink has no conditional write, so a write may
- * undo what a packet has just done. The writer therefore reads the events after each batch, and plans again for the entries that had one.
+ * Writes pending records (flows with state that the log lacks) and rows (committed flows) to the kernel, as `plan` decides. One batch is in
+ * flight at a time. Netlink has no conditional write, so a write may undo what a packet has just done. The writer therefore reads the
+ * events after each batch, and plans again for the entries that had an event.
  */
 export class KernelWriter {
   /** Whether the last turn ran out of time before all records were written. */
@@ -67,7 +68,10 @@ export class KernelWriter {
       this.#raced.set(hash, copyOfFlow(entry));
   }
 
-  /** Writes the records that wait, for one turn. Those that are left become the backlog, which newer records overtake. */
+  /**
+   * Writes the records that wait, for one turn. Those that are left become the backlog. In later turns, newer records are written before
+   * the backlog.
+   */
   async writeRecords(): Promise<void> {
     const { records, options, ports } = this.#context;
     if (!options.applier.writesKernel) records.unwritten.take();
@@ -80,12 +84,16 @@ export class KernelWriter {
     for (const record of waiting.slice(start)) if (!record.isRemoved) record.queue = 'backlog';
   }
 
-  /** Plans and writes a page of rows or orders from the main thread. @returns a `WriteResult` or a negative errno for each */
+  /**
+   * Plans and writes a page of rows or explicit orders (delete, mark, copy) from the main thread. @returns a `WriteResult` or a negative
+   * errno for each
+   */
   async writeRows(rows: Uint8Array): Promise<Int32Array> {
     const page = this.#reader.reset(rows);
     if (this.hasBacklog) await this.#writeBacklogOf(page);
     const writes = Array.from({ length: page.count }, (_, at) => this.#pooled(at).reset(page, at));
-    // A row that finds no capacity makes the node not ready, so the kernel's entries are counted again first.
+    // If a row is refused for lack of capacity, the node stops being ready. That must not happen on a stale count, so the kernel's entries
+    // are counted again first.
     this.#room.countedAtMs = Number.NEGATIVE_INFINITY;
     await this.#write(writes);
     return new Int32Array(writes.map(({ result }) => result));
@@ -93,7 +101,7 @@ export class KernelWriter {
 
   /**
    * Writes the backlog's records that have the keys of these rows. The planner leaves a row alone if its key has a record, so the row would
-   * otherwise count as written while the kernel still lacks it.
+   * otherwise count as written while the kernel still lacks the flow.
    */
   async #writeBacklogOf(rows: RecordReader): Promise<void> {
     const due = new Set<Pending>();
@@ -180,16 +188,18 @@ export class KernelWriter {
     if (action === 'look-up') return null;
     if (reports !== undefined) this.#report(write, command);
     if (action === 'create' && !write.same && !write.other && !this.#takeCapacity(write))
-      // The kernel is full. A claim is looked up first, because the firewall that saw the request already has an entry, and needs no capacity.
+      // The kernel is full. A claim, the record of a flow whose first reply is being held, still gets a look-up: if this firewall saw the
+      // flow's first packet, it has the entry already and needs no capacity.
       return !isLookedUp && write.record?.source === 'claim' ? null : command;
     if (action === 'create' && write.other !== null) this.#displace(write);
     this.#batch.add(command, write, isRecord ? isLookedUp : role.forwards);
     if (action === 'none' || write.reason >= Reason.delete) return command;
-    // The row replaces any entry that packets have made. Without that entry's note, a late event of it does not count as a new connection.
+    // The row overwrites any entry that packets have made under its key. So the key is removed from `newEntries`. Otherwise a late event of
+    // the overwritten entry would count as a new connection.
     if (!isRecord && action !== 'renew' && (isLookedUp || !write.isRecent))
       this.#context.newEntries.delete(write.hash);
-    // Packets may use the entry during the write, because the VIPs or a steering bucket may just be arriving. So its events are watched. A
-    // create that deletes nothing needs no watch, because it cannot undo a packet's change.
+    // Packets may use the entry during the write, because VRRP or steering may be moving the traffic here right now. So the entry's events
+    // are watched. A create that deletes nothing needs no watch, because it cannot undo a packet's change.
     const mayUndo = !isRecord || role.isSteered || isClosingTcp(write.flow);
     if (isLookedUp || (action !== 'create' && mayUndo)) this.#watched.add(write.hash);
     return command;
@@ -201,8 +211,8 @@ export class KernelWriter {
     if (errno === Errno.none) {
       // If a packet has changed the entry meanwhile, the timeout was chosen for an old state, and the write is planned again.
       if (reason === Reason.movedHere) return !this.#raced.has(hash);
-      // A DESTROY that was read before the create's result had no effect, because the entry did not count as present yet. The new entry may
-      // be gone again, so it is looked up.
+      // A DESTROY of this key was read while the create was in flight. It was ignored, because the entry did not count as present yet. But
+      // it may have been of the new entry, so that entry is looked up.
       const mayBeGone = command.action === 'create' && this.#destroyed!.has(hash);
       return !mayBeGone || reason > Reason.dumped || !write.refresh() || isClosingTcp(write.flow);
     }
@@ -211,8 +221,9 @@ export class KernelWriter {
   }
 
   /**
-   * Whether the write is tried again without an attribute that the kernel has refused. A flow without its helper, master or labels is
-   * better than none. But on a standby a record leaves that to its row, which is written after the row of its master.
+   * Whether the write is tried again without an attribute that the kernel has refused. An entry without its helper, master flow or labels
+   * is better than no entry. But only the active node retries a pending record in this way. Other nodes wait for the flow's row, which is
+   * written after the master flow's row.
    */
   #dropsAttribute(write: Write, errno: number): boolean {
     const isCreate = write.command!.action === 'create';
@@ -288,8 +299,9 @@ export class KernelWriter {
   }
 
   /**
-   * Repairs the entries that had an event during the last batch, which may have undone a packet's change. Their records are written again.
-   * A handshake that has no record yet is created again if its entry is gone, and gets a record if it has completed.
+   * Repairs the entries that had an event during the last batch, because the batch may have undone a packet's change. The records of those
+   * entries are written again. A handshake that has no record yet is created again if its entry is gone, and gets a record if it has
+   * completed.
    *
    * @returns `left`, and the writes of those records
    */

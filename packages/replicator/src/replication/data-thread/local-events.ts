@@ -1,18 +1,22 @@
 /**
- * Turns the events of this kernel into pending records, and passes the events on to the main thread.
+ * Turns the events of this kernel into pending records, and passes the events on to the main thread. A pending record is a connection of which
+ * this node knows more than the log does. Its generation is a number that orders the connections of one tuple; 0 stands for the connection that
+ * the log has.
  *
  * A replicated tuple is in one of three states here:
  *
- *   new      `NewEntries` has a note of it, and there is no record. The kernel has made an entry, but the flow is not due: usually it has had
- *            no reply yet. A SYN flood stays in this state, which allocates nothing.
- *   pending  It has a record. The first event after which the flow is due opens one, with a new generation. Later events are merged into it.
- *   logged   It has neither. A later event makes a record with the generation 0, unless the log brings the change to the standbys soon enough.
+ *   new      `NewEntries` has a note of it, and there is no record. The kernel has made an entry, but the flow is not due for replication:
+ *            usually it has had no reply yet. A SYN flood stays in this state, which allocates nothing.
+ *   pending  It has a record. The event that makes the flow due opens the record, with a new generation. Later events are merged into it.
+ *   logged   It has neither a note nor a record. A later event makes a record with the generation 0, unless the log brings the change to
+ *            the standbys soon enough.
  *
  * An event has only the attributes that have changed. If the record cannot be built from events alone, its entry is `partial`, and
- * `complete` looks the flow up before the round writes anything.
+ * `complete` looks the flow up before anything is written to the kernel.
  *
  * Each event goes to the main thread with a value: a generation if it starts a connection in the log, 0 for any other change, or `withheld` if
- * the log must ignore it. An event of a young record (`YoungConnections`) is `absorbed`: the main thread gets the record later instead.
+ * the log must ignore it. On the active node, a record may be young for its first 200 ms (`YoungConnections`). Its events are then `absorbed`:
+ * the main thread gets the record later instead.
  *
  * Invariants:
  * - The next connection of a tuple has a higher generation than the record that it replaces.
@@ -48,8 +52,8 @@ import type { Pending } from './records/pending.ts';
 import type { Reports } from './reports.ts';
 
 /**
- * Another firewall's open flow is never written with a timeout this short. So an expiry within this time of its record's last change is
- * that of an earlier entry.
+ * When raftwall writes another firewall's open flow to this kernel, the timeout is always longer than this. So an entry that expires within
+ * this time of the record's last change must be an earlier entry with the same key.
  */
 const freshMs = 500;
 
@@ -80,7 +84,8 @@ export class LocalEvents {
 
   onEvent(kind: number, entry: FlowFields, portId: number): void {
     const context = this.#context;
-    // When two packets race to create one flow, the kernel gives the loser a second entry with the same tuple for one second. It is ignored.
+    // When two packets race to create one flow, the kernel gives the loser a second entry with the same tuple for one second. That entry's
+    // events are ignored here.
     const group = entry.status & ConntrackStatus.natClash ? -1 : context.groupOf(entry);
     let value = 0;
     if (group >= 0) {
@@ -107,8 +112,9 @@ export class LocalEvents {
   }
 
   /**
-   * Whether the event is routine, so that the main thread can get it late. A DESTROY with time left is not: it may be the first sign of a
-   * lost address. Nor is any other event on a standby, where it shows that packets pass.
+   * Whether the event is routine, so that the main thread can get it late. The DESTROY of an entry with time left is not routine, because
+   * it may be the first sign that an address was removed. On a standby, events other than DESTROY are not routine either, because they show
+   * that packets pass.
    */
   #isExpected(kind: number, entry: FlowFields, group: number): boolean {
     if (kind === KernelEventKind.destroy) return !isSuspectDestroy(entry, 0);
@@ -134,13 +140,16 @@ export class LocalEvents {
     await context.lookUp(keys, (entry, group) => {
       if (!context.admission.isAdmitted(entry) || isClosedTcp(entry)) return;
       if (context.records.find(this.#key.set(entry))?.entry === 'present') return;
-      // Capture counts the flows that a full table refuses.
+      // If the replicated table is full, the flow gets no record. The main thread still gets an event, so that it counts the refused flow.
       if (context.role(group).isTableFull) context.feed.add(DataEvent.found, entry);
       else this.open(entry, group, DataEvent.found, context.timeouts.idleMs(entry));
     });
   }
 
-  /** Makes a record of an entry that has changes which its row lacks, and sends it. If the key has a record already, that is newer and stays. */
+  /**
+   * Makes a record of an entry that has changes which the log lacks, and sends the record. If the key has a record already, that record is
+   * newer and stays.
+   */
   share(entry: FlowFields): void {
     const group = this.#context.groupOf(entry);
     if (group >= 0 && this.#context.records.find(this.#key.set(entry)) === undefined)
@@ -148,8 +157,8 @@ export class LocalEvents {
   }
 
   /**
-   * Looks up the master flow of a new expectation on a forwarding standby, because its helper may have shifted the sequence numbers without
-   * an event. On the active node, capture reads the offsets.
+   * Looks up the master flow of a new expectation on a forwarding standby, because the flow's helper may have shifted the sequence numbers
+   * without an event. On the active node, the main thread reads the offsets.
    */
   readOffsets(master: FlowFields): Promise<void> {
     const context = this.#context;
@@ -168,7 +177,8 @@ export class LocalEvents {
     const onFound = (entry: FlowFields, _: number, position: number): void => {
       const [record, flow] = [partial[position]!, flows[position]!];
       if (!isWaiting(record) || !sameReply(entry, flow)) return;
-      // The entry may already be in the state of events that are still unread. So the record's own attributes overwrite the entry's.
+      // The looked-up entry may already show the effect of events that are still unread. To keep the changes in order, the attributes that
+      // the record has take precedence, and the entry supplies only the missing ones.
       flow.copyFrom(entry);
       mergeFlow(flow, records.read(record));
       records.store(record, flow);
@@ -212,11 +222,12 @@ export class LocalEvents {
       if (entry.attributes & specialAttributes) newEntries.set(hash, Note.partial, context.nowMs);
       return 0;
     }
-    // The events of a connection that was picked up in the middle lack its state.
+    // If conntrack has picked up a TCP connection in mid-stream, the events lack its TCP state.
     const hasState = entry.protocol !== Protocol.tcp || entry.attributes & FlowAttribute.tcp;
     const isWhole = hasState && newEntries.get(hash) === Note.plain;
-    // After a freeze, the generation is dated back to its start. Traffic leaves a frozen firewall, so another one may have the tuple's next
-    // connection by now, and that connection must have the higher generation.
+    // If this thread has been frozen, the event may be old, so the generation is dated back to the start of the freeze. Traffic leaves a
+    // frozen firewall, so another firewall may have the tuple's next connection by now, and that connection must have the higher
+    // generation.
     const ageMs = this.#freeze.eventAgeMs(context.nowMs);
     const record = this.#open(known, entry, group, ageMs);
     if (ageMs > 0 || !isWhole) return this.#lookUp(record);
@@ -233,7 +244,10 @@ export class LocalEvents {
     return (entry.attributes & promptAttributes) === 0 && !admission.isSync(entry);
   }
 
-  /** Whether a new handshake has reused the entry, which causes no NEW event. The TCP state then goes back, and a copy loses `be_liberal`. */
+  /**
+   * Whether a new handshake has reused the entry, which causes no NEW event. One sign is that the TCP state has gone back. The other is
+   * that an entry which raftwall has created checks TCP windows: raftwall creates entries with `be_liberal`, and a reuse clears that flag.
+   */
   #isRestarted(known: Pending | undefined, entry: FlowFields): boolean {
     if (isHalfOpenTcp(entry))
       return known?.phase !== TcpState.synReceived || (!known.isLocal && checksWindows(entry));
@@ -241,16 +255,20 @@ export class LocalEvents {
     return isOpenTcp(entry) && !this.#context.records.unwritten.has(known);
   }
 
-  /** Whether a new entry gets a pending record now. If not, the active node's capture still gets the event, and may admit the flow later. */
+  /**
+   * Whether a new entry gets a pending record now. If not, the active node's main thread still gets the event, and may start to replicate
+   * the flow later.
+   */
   #isDue(entry: FlowFields, group: number, isLaterPacket: boolean): boolean {
     const { admission } = this.#context;
     const { mode, isTableFull } = this.#context.role(group);
     const isOneWay = isLaterPacket && !isReplied(entry) && admission.isAdmittedOneWay(entry);
     if (isTableFull || !(isOneWay || admission.isAdmitted(entry))) return false;
     if (mode !== 'active' || admission.rules.of(entry).mode !== 'delayed') return true;
-    // The flow is in the mode `delayed`. But if it has reused an old entry, the other firewalls would mistake it for the earlier connection.
+    // A flow in the mode `delayed` normally gets no record yet. But one that has reused an old entry gets a record at once, because the
+    // other firewalls would otherwise mistake it for the earlier connection.
     if (isHalfOpenTcp(entry) && entry.status & ConntrackStatus.assured) return true;
-    // After a freeze the flow's age is unknown, so its delay may be over already.
+    // After a freeze of this thread, the flow's age is unknown, so its delay may be over already.
     return this.#freeze.eventAgeMs(this.#context.nowMs) > 0;
   }
 
@@ -260,7 +278,8 @@ export class LocalEvents {
     if (isClosedTcp(entry))
       context.closedTuples.note(this.#key.hash, nowMs - this.#freeze.eventAgeMs(nowMs));
     if (known === undefined) {
-      // A close always gets a record: the epoch may end before the close is committed, and no later packet would repeat it.
+      // A close always gets a record: this node may stop being active before the close is committed, and no later packet would cause the
+      // event again.
       const isClosing = isClosingTcp(entry);
       const isLeftToLog = !isClosing && context.logs(group) && !context.settings.commitsRarely;
       if (isLeftToLog || context.admission.rules.of(entry).mode === 'none') return 0;
@@ -281,7 +300,7 @@ export class LocalEvents {
     if (merged === 'advanced' && isClosingTcp(entry) && known.phase > phaseOf(entry))
       records.unwritten.add(known);
     // The standbys need the end of the handshake at once, or the next MASTER would let the idle connection expire. In the mode `sync` that
-    // is not urgent, because a new MASTER gives such half-open copies a long timeout.
+    // is not urgent, because a new MASTER gives the half-open entries of such flows a long timeout.
     if (merged === 'advanced')
       this.#publish(known, isOpenTcp(entry) && !context.admission.isSync(entry));
     if (known.stage !== 'young' || merged === 'rival' || entry.attributes & promptAttributes)
@@ -293,7 +312,7 @@ export class LocalEvents {
   #onDestroy(known: Pending | undefined, entry: FlowFields, portId: number): number {
     const { newEntries, records, options, nowMs } = this.#context;
     const { hash } = this.#key;
-    // The DESTROY of a closed or answered flow may come after the first events of the next one.
+    // The DESTROY of a closed or answered flow may come after the first events of the tuple's next flow.
     const isClosed = isClosedTcp(entry);
     const mayHaveNext = newEntries.has(hash)
       ? isClosed || isReplied(entry)
@@ -301,8 +320,8 @@ export class LocalEvents {
     if (mayHaveNext) newEntries.set(hash, Note.partial, nowMs);
     else if (!isClosed) newEntries.set(hash, Note.destroyed, nowMs);
     if (known === undefined || known.entry === 'missing' || known.entry === 'deleted') return 0;
-    // The DESTROY may be of the tuple's earlier entry, and must not end an open record then. That includes an expired entry, which the
-    // kernel removes when the writer creates the new one.
+    // The DESTROY may be of the tuple's earlier entry, and must not end an open record then. The earlier entry may also be an expired one,
+    // which the kernel removes only when raftwall creates the new entry.
     const isOpen = known.isLocal
       ? known.phase === TcpState.synReceived
       : known.phase <= TcpState.established;
@@ -323,7 +342,7 @@ export class LocalEvents {
    */
   #onGone(record: Pending): void {
     const isOpen = record.phase <= TcpState.established;
-    // The active node keeps even an open record, so that it can refuse a standby's copy of the tuple's earlier connection.
+    // The active node keeps even an open record, so that it can refuse the tuple's earlier connection if a standby reports that.
     if (isOpen && record.openedIn === 0) this.#reports.drop(record);
     else record.entry = 'deleted';
     if (!isOpen) this.#publish(record, false);
@@ -360,7 +379,7 @@ export class LocalEvents {
   /**
    * Notes a change of the record, and queues the record for the other firewalls if needed.
    *
-   * @param isUrgent whether they need the change before the log brings it
+   * @param isUrgent whether the other firewalls need the change before the log brings it
    */
   #publish(record: Pending, isUrgent: boolean): void {
     const context = this.#context;

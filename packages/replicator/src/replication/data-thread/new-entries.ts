@@ -2,7 +2,10 @@ export const Note = {
   none: 0,
   /** The entry's later events will have all of its attributes, so it needs no look-up. */
   plain: 1,
-  /** The entry has to be looked up: it has an attribute that later events lack, or it may be gone, because a DESTROY can overtake them. */
+  /**
+   * The entry has to be looked up. Either it has an attribute that its later events will lack, or it may be gone: with several CPUs, a
+   * DESTROY can arrive before the entry's other events.
+   */
   partial: 2,
   /** An entry with the key has just been destroyed. */
   destroyed: 3,

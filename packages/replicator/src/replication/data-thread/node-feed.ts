@@ -26,14 +26,14 @@ const unreadMax = 16 * eventsPerReceipt;
 /** Passes events and counters to the main thread, in order with all other messages. */
 export class NodeFeed {
   counts = new DataCounts();
-  /** Whether a resync is comparing a dump with the table, and needs `ahead` events (`DataThreadClient.watch`). */
+  /** Whether a resync is running. It needs an `ahead` event for each entry with uncommitted changes, so that it does not undo them. */
   isWatched = false;
   hasUnreported = false;
   /** Whether routine events, such as the steps of a close on the active node, may be gathered for the longer `rareGatherMs`. */
   isRelaxed = false;
   /**
-   * How often events were lost. The start counts as the first loss. The main thread keeps the same count, and returns it as
-   * `GroupSettings.resyncedLosses` after a resync.
+   * How often events were lost. The daemon's start counts as the first loss. The main thread keeps the same count. After a resync, it
+   * reports in `GroupSettings.resyncedLosses` how many of the losses are repaired.
    */
   losses = 1;
   /** Until this time, events are passed on at once and not gathered. */
@@ -64,15 +64,18 @@ export class NodeFeed {
   }
 
   /**
-   * Adds an event of the kernel. If its key has a young record, the caller must release that first, to keep the order. The event counts as
-   * routine, unless the caller also calls `shorten`.
+   * Adds an event of the kernel. If a connection with the same key still waits in `young`, the caller must release that connection first,
+   * so that the main thread gets the two in order. The event counts as routine, unless the caller also calls `shorten`.
    */
   addKernelEvent(kind: number, flow: FlowFields, value: number, portId: number): void {
     this.#records.add(flow, kind + portId * portIdFactor, value);
     this.#flushIfFull();
   }
 
-  /** Adds an event of the data thread itself. It may concern any young connection, so all of those are passed on before it. */
+  /**
+   * Adds an event of the data thread itself. The event may concern any of the new connections that wait in `young`, so they are all passed
+   * on first.
+   */
   add(kind: number, flow: FlowFields, value = 0): void {
     this.young.releaseAll();
     this.#records.add(flow, kind, value);
@@ -91,7 +94,9 @@ export class NodeFeed {
     this.#isRoutine = false;
   }
 
-  /** Has the next `check` pass the waiting events on at once, as for a change that only the log brings to the standbys. */
+  /**
+   * Makes the next `check` pass the waiting events on at once. Use it, for example, for a change that reaches the standbys only by the log.
+   */
   expedite(): void {
     this.#sentAtMs = this.#eventsSentAtMs = Number.NEGATIVE_INFINITY;
   }

@@ -16,15 +16,16 @@ interface Cohort {
 
 const cohortMs = 250;
 const cohortBytesMax = 256 * 1024;
-/** A flow is looked up at these ages. By the last one, a flow without a second packet has expired. */
+/** A flow is looked up at these ages. By the last age, a flow without a second packet has expired. */
 const agesMs = [3_000, 6_000, 12_000, 20_000, 32_000];
 const lookupsMax = 250;
 /** A timeout counts as renewed if the expiry has moved by this much. A smaller difference may come from rounding. */
 const movedSecondsMin = 1.5;
 
 /**
- * Finds the streams that nobody answers, such as syslog, so that they are replicated. Their later packets cause no event, but renew the
- * entry's timeout, which a look-up shows. The single packets of a flood do not. Flows beyond `lookupsMax` in a cohort are left to a resync.
+ * Finds the streams that nobody answers, such as syslog, so that they are replicated. A stream's later packets cause no event, but they
+ * renew the entry's timeout, and a look-up shows that. The entries of a flood get one packet each, so they are never renewed. Flows beyond
+ * `lookupsMax` in a cohort are left to a resync.
  */
 export class OneWayFlows {
   readonly #context: DataContext;
@@ -47,7 +48,7 @@ export class OneWayFlows {
 
   onNew(key: FlowKeyProbe, entry: FlowFields): void {
     const { admission, nowMs } = this.#context;
-    // Without NAT, a stream's next packet makes the same entry on any firewall.
+    // A stream without NAT needs no replication, because its next packet makes the same entry on any firewall.
     if ((entry.status & natStatus) === 0) return;
     if (isReplied(entry) || handshakeProtocols.has(entry.protocol) || !admission.admitsUnreplied)
       return;

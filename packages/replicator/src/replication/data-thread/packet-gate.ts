@@ -12,12 +12,15 @@ export interface Held {
 }
 
 /**
- * If the deadline's timer is this late, the thread has been stalled. The packets are then held this much longer, once, because the answers
- * that they wait for may be unread.
+ * If the deadline's timer is this late, the thread has been stalled. The packets are then held this much longer, once, because the other
+ * firewalls' answers that would release them may have arrived and be unread.
  */
 const stalledMs = 50;
 
-/** Holds the packets of one kernel queue, by tuple, until its owner decides or their deadline comes. The queue limits their number. */
+/**
+ * Holds the packets of one kernel queue, by tuple, until the caller releases or drops them, or their deadline comes. The queue limits their
+ * number.
+ */
 export class PacketGate {
   readonly #queue: ReplyQueue & Partial<ArrivalQueue>;
   readonly #clock: Clock;
@@ -36,7 +39,7 @@ export class PacketGate {
     this.#alarm = new Alarm(clock, () => this.#releaseLate());
   }
 
-  /** @param onHeld gets the tuples that were not held yet */
+  /** @param onHeld gets the tuples of newly queued packets, except the tuples that already had a held packet */
   listen(waitMs: () => number, onHeld: (added: readonly Held[]) => void): void {
     this.#queue.listen((packets) => {
       const added = this.#add(packets);

@@ -1,3 +1,8 @@
+/**
+ * Terms: a record is one node's state of a connection that the log lacks, or lacks in this state (`records/pending.ts`). It is `logged`
+ * once the log has created the connection, and `covered` once the log has all of its state. A generation is a number that orders the
+ * connections of one tuple. A claim is a record whose sender holds the connection's first reply until this kernel has the flow.
+ */
 import { type FlowFields, FlowKeyProbe } from '@raftwall/flow-table';
 import { Protocol } from '@raftwall/netlink/constants';
 import { copiedWindowMs } from '../../base/options.ts';
@@ -12,15 +17,15 @@ import type { Peers } from './peers.ts';
 import type { Pending } from './records/pending.ts';
 
 /**
- * The delay before this node repeats another firewall's record to the active node. It is long, so that the firewall that saw the packets
- * repeats the record first. A message of this age also counts as delayed.
+ * The delay before this node repeats another firewall's record to the active node. The delay is long, so that the firewall that saw the
+ * packets repeats the record first. A message of this age also counts as delayed.
  */
 const repeatMs = 500;
 
 /** The outcome of one received record: a `WriteResult` if no write is needed, or else the pending record, whose `result` the write sets. */
 type Outcome = Pending | number;
 
-/** Merges the other firewalls' records into the pending ones. */
+/** Merges the records that other firewalls send into this node's pending records, and answers the senders. */
 export class PeerRecords {
   readonly alarm: Alarm;
   readonly #context: DataContext;
@@ -64,8 +69,8 @@ export class PeerRecords {
   }
 
   /**
-   * Answers the `state` messages so far. Call it after each turn of the kernel writer. If a message has a record in the writer's backlog,
-   * its answer waits for that write, but at most `repeatMs`.
+   * Answers the `state` messages that have been merged. Call it each time the kernel writer has run. If the writer had no time left for one
+   * of a message's records, the answer waits until that record is written, but at most `repeatMs`.
    */
   answer(): void {
     if (this.#isUrged) this.#context.feed.urge();
@@ -113,40 +118,42 @@ export class PeerRecords {
   ): Outcome {
     const context = this.#context;
     const { records, options } = context;
-    // A flow that lacks its sequence offsets cannot be written. A close is still taken: its event never has them, and it needs none.
+    // A flow that lacks its sequence offsets cannot be written. A close is still accepted: the kernel's event of a close never has the
+    // offsets, and writing a close needs none.
     if (group < 0 || !(isInjectable(flow) || isClosingTcp(flow))) return WriteResult.obsolete;
     if (!options.applier.writesKernel || !Number.isSafeInteger(tag)) return WriteResult.later;
     // A delayed record of a logged flow other than TCP is refused, because its old timeout would overwrite one that newer packets have set.
-    // The log has the change by now, or the sender repeats it.
+    // Nothing is lost: either the log has the change by now, or the sender repeats the record.
     if (tag <= 0 && flow.protocol !== Protocol.tcp && hasWaited) return WriteResult.later;
     const known = records.find(this.#key.set(flow));
     if (context.isRevoked(this.#key, group)) return WriteResult.revoked;
     if (known === undefined && this.#isOwnEcho(flow, tag, group)) return WriteResult.later;
     const generation = this.#generationOf(message, known, flow, tag);
     if (generation === null || known?.entry === 'partial') return WriteResult.later;
-    // The sender may offer as new a connection that the log has already had, if it got a snapshot in place of that commit.
+    // A sender that has caught up from a snapshot has not seen the single commits. So it may send as new a connection that the log has had
+    // already.
     const isNew = tag > 0 && generation > 0 && generation !== known?.generation;
     if (isNew && this.#commits.hasLogged(this.#key, generation)) return WriteResult.obsolete;
     const { mode, epoch, active } = context.role(group);
     const isFromActive = message.from === active;
     const version = { flow, generation, revision };
     const merged = known === undefined ? 'replaced' : records.merge(known, version);
-    // This node knows a later connection of the tuple. If that one has already left this kernel, no commit will replace the sender's open
-    // record, and its entry would keep its NAT port. So the answer is then `obsolete`.
+    // This node knows a later connection of the tuple. If the later connection has already left this kernel, no commit will replace the
+    // sender's open record, and the sender's entry would keep its NAT port. So the answer is then `obsolete`.
     if (merged === 'older')
       return known!.entry === 'deleted' && !isClosingTcp(flow)
         ? WriteResult.obsolete
         : WriteResult.later;
-    // Two flows have the tuple with different NAT. The active node's later one wins, because that node has seen the earlier flow end. But
-    // an entry that packets have used here stays.
+    // Two flows have the tuple with different NAT. The received flow wins if it is the later one and comes from the active node, because
+    // that node has seen the earlier flow end. But an entry that packets have used here stays.
     const wins =
       merged === 'rival' && isFromActive && !known!.isLocal && generation > known!.generation;
     if (merged === 'rival' && !wins)
       return isClosingTcp(flow) ? WriteResult.obsolete : WriteResult.originalInUse;
     const record = merged === 'replaced' || wins ? records.add(this.#key, group, version) : known!;
     if (record.entry === 'deleted') return WriteResult.obsolete;
-    // The active node's record is covered, but the sender has seen the same commits and still repeats it. So the sender waits for another
-    // operation in the log, and the record has to be logged again.
+    // This active node's record is covered, but the sender has seen the same commits and still repeats its own record. So the sender is
+    // waiting for a further commit of the flow, and this node has to log the record again.
     const isAwaited = mode === 'active' && record.isCovered && message.index >= context.index;
     if (merged === 'unchanged' && record.entry === 'present' && !isAwaited)
       return WriteResult.taken;
@@ -154,7 +161,8 @@ export class PeerRecords {
     else if (record !== known && isFromActive) record.source = 'active';
     if (isFromActive) record.noteProposed();
     record.noteChange(context.nowMs, repeatMs);
-    // A record from the active node need not be reported back to it. But a delayed message may be from an earlier epoch of that node.
+    // A record from the active node need not be reported back to that node. The exception is a delayed message, which may be from an
+    // earlier epoch.
     const isProposed = record.source === 'active' && isFromActive && !hasWaited;
     if (isProposed && !record.isLocal) record.reportedIn = epoch;
     record.result = WriteResult.later;
@@ -163,8 +171,8 @@ export class PeerRecords {
   }
 
   /**
-   * Whether a standby is sending back a record of a logged connection that this MASTER opened in its present tenure. This kernel has newer
-   * state than that record, and this node's resync will log it.
+   * Whether a standby is sending back a record of a logged connection that this MASTER opened in its present tenure, the time in which it
+   * alone has forwarded the packets. This kernel's state is then newer than the record, and this node's resync will log that state.
    */
   #isOwnEcho(flow: FlowFields, tag: number, group: number): boolean {
     const { generations } = this.#context;
@@ -204,7 +212,7 @@ function isInBacklog(outcome: Outcome): boolean {
   return typeof outcome !== 'number' && outcome.queue === 'backlog';
 }
 
-/** Whether the record was not written, so that this kernel gets the flow only from the log. The active node should then commit soon. */
+/** Whether the record was not written, so that this kernel gets the flow only from the log. The active node is then asked to commit soon. */
 function needsRow(outcome: Outcome): boolean {
   return resultOf(outcome) !== WriteResult.taken && resultOf(outcome) !== WriteResult.obsolete;
 }

@@ -16,7 +16,7 @@ type Body = RecordWriter | Uint8Array;
 /** The most requests that wait for answers. Beyond this number the oldest one is forgotten, and its answers are ignored. */
 const requestsMax = 4_096;
 
-/** Sends messages to the firewalls, this one included, and matches their answers. */
+/** Sends messages to the firewalls, this one included, and matches their answers to the requests. */
 export class Peers {
   readonly #context: DataContext;
   readonly #toSelf: (bytes: Uint8Array) => void;
@@ -39,7 +39,7 @@ export class Peers {
     this.request(to, MessageKind.state, 0, this.#writer, onAnswer);
   }
 
-  /** Asks the active node to commit at once the records that it has received so far. */
+  /** Asks the active node to commit at once the flow changes that it has received so far. */
   urge(active: string): void {
     this.request([active], MessageKind.state, MessageFlag.urgent, this.#writer);
   }

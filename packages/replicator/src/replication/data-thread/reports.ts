@@ -1,3 +1,7 @@
+/**
+ * Terms: a record is a connection of which this node knows more than the log does (`records/pending.ts`). It is `covered` once the log has
+ * all of its state, or the active node has refused it. A row is a committed flow in the replicated table.
+ */
 import { TcpState } from '@raftwall/netlink/constants';
 import type { DataContext } from './context.ts';
 import { DataEvent } from './messages/channel.ts';
@@ -6,7 +10,7 @@ import type { Peers } from './peers.ts';
 import type { Pending } from './records/pending.ts';
 import { pendingMax } from './records/pending-records.ts';
 
-/** The most records of a group that one sweep repeats, so that a backlog does not overrun the active node. */
+/** The most records of a group that one call of `sweep` resends, so that a backlog does not overrun the active node. */
 const repeatsMax = 4_000;
 /** An uncommitted close is dropped at this age. The tuple may have a new connection by then, which a late close would end. */
 const closeAgeMsMax = 10_000;
@@ -21,10 +25,10 @@ const ageMsMax = 60_000;
  */
 const conflictMs = 300;
 const refusedMs = 2_000;
-/** With steering, closes are gathered for this long, because a message costs more than twenty records do. */
+/** With steering, closes are gathered for this long, because one more message costs more CPU time than twenty more records in a message. */
 const gatherMs = 25;
 
-/** Sends pending records to the other firewalls, repeats them until the active node has them, and removes them when the log does. */
+/** Sends pending records to the other firewalls, repeats them until the active node has them, and removes them when the log has them. */
 export class Reports {
   readonly #context: DataContext;
   readonly #peers: Peers;
@@ -67,8 +71,8 @@ export class Reports {
   }
 
   /**
-   * Call it when the traffic has left this active node. Another node may become active before this one's last batch is committed, and that
-   * batch is then refused. So its closes are sent to the other firewalls directly.
+   * Call it when the traffic has left this active node. Another node may become active before this node's last batch is committed, and the
+   * log then refuses that batch. So this node's uncommitted closes are sent to the other firewalls directly.
    */
   handOver(group: number): void {
     const { records } = this.#context;
@@ -105,7 +109,12 @@ export class Reports {
     for (const [group, list] of due.entries()) this.#repeat(group, list.slice(0, repeatsMax));
   }
 
-  /** Removes a record that will not be committed. @param result the value of the `DataEvent.dropped`, if the entry has lost a conflict */
+  /**
+   * Removes a record that will not be committed.
+   *
+   * @param result the value of the `DataEvent.dropped` event; 0 unless the entry has lost one of its tuples to another flow, or an operator
+   * or a program has deleted the connection on the MASTER
+   */
   drop(record: Pending, result = 0): void {
     const { records, feed } = this.#context;
     if (record.entry !== 'deleted') feed.add(DataEvent.dropped, records.read(record), result);
@@ -113,14 +122,16 @@ export class Reports {
   }
 
   /**
-   * The active node has answered that the connection has ended, or that the log has a later one. The record of an open entry stays until
-   * the row is written, because a running resync may have dumped that entry already.
+   * The active node has answered that the connection has ended, or that the log has a later connection with its key. If this kernel still
+   * has an open entry, a running resync may have dumped that stale entry already, and without a record would report it as the tuple's next
+   * connection. So the record stays until the key's row has replaced the entry, or for `refusedMs`.
    */
   #onObsolete(record: Pending, index: number): void {
     const { records, feed, nowMs } = this.#context;
     if (record.entry !== 'present' || record.phase > TcpState.established) this.drop(record);
     else {
-      // No commit will delete this copy, and a failover would bring the connection back.
+      // The entry was created from another firewall's record. No commit will delete it, and a failover would bring the connection back. So
+      // the `ended` event has the main thread delete the entry.
       if (!record.isLocal && index <= this.#context.index)
         feed.add(DataEvent.ended, records.read(record), record.generation);
       feed.add(DataEvent.dropped, records.read(record));
@@ -148,8 +159,8 @@ export class Reports {
     const isOver = record.phase > TcpState.established || record.entry === 'deleted';
     const limitMs = isOver ? closeAgeMsMax : ageMsMax;
     if (nowMs - record.changedAtMs <= limitMs / 2) return false;
-    // Without a quorum or a link to the active node, two kinds of record stop aging: an open flow, which only this kernel may have, and a
-    // close whose create the former active node may still get committed.
+    // Without a quorum or a link to the active node, two kinds of record stop aging: an open flow, which only this kernel may have, and the
+    // close of a connection whose create, proposed by the former active node, may still be committed.
     const waits = !isOver || record.log === 'proposed';
     const { mode, active } = this.#context.role(record.group);
     const isStalled =
@@ -194,7 +205,10 @@ export class Reports {
   }
 }
 
-/** A flow that has expired here may live on elsewhere, so only its close is reported. */
+/**
+ * Whether the record may be sent. If its entry has left this kernel, only a close is sent, because a flow that has merely expired here may
+ * still be in use on another firewall.
+ */
 function isReportable({ entry, phase }: Pending): boolean {
   return entry === 'deleted' ? phase > TcpState.established : entry !== 'partial';
 }

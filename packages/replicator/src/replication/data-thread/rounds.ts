@@ -1,3 +1,7 @@
+/**
+ * Terms: a round is one pass of the data thread's loop (see `Rounds`). A record is a connection of which this node knows more than the log
+ * does (`records/pending.ts`). It is `covered` once the log has all of its state. A row is a committed flow in the replicated table.
+ */
 import {
   type ExpectationFields,
   FlowCodecError,
@@ -31,19 +35,24 @@ import { SyncReplies } from './sync-replies.ts';
 
 type Task = () => Promise<void> | void;
 
-/** With this many waiting tasks, further messages of other firewalls are dropped. They are repeated, or the log brings their flows. */
+/**
+ * With this many waiting tasks, further messages of other firewalls are dropped. The senders repeat them, or their flows arrive by the log.
+ */
 const tasksMax = 4_096;
 /**
  * With steering, the shortest time between two sends of records. A message starts a round on its receiver, which reads its own events and
  * sends their records. Without a gap, the firewalls' messages would keep causing each other.
  */
 const ownerGapMs = 5;
-/** The time between two sweeps on a firewall without peers and quorum. Its records pile up, and there is nobody to repeat them to. */
+/**
+ * The time between two sweeps, which resend and expire records, on a firewall without peers and quorum. Its records pile up, and there is
+ * nobody to repeat them to.
+ */
 const aloneSweepMs = 2_000;
 
 /**
  * The data thread's parts, and the order of their work. A round reads the kernel's events, runs the waiting tasks, writes the kernel, and
- * answers. Only one round runs at a time, so that packets are the only thing that it can race with.
+ * answers the other firewalls. Only one round runs at a time, so a round can race only with packets.
  */
 export class Rounds {
   readonly context: DataContext;
@@ -147,7 +156,10 @@ export class Rounds {
     });
   }
 
-  /** Handles another firewall's answer at once, outside a round: held packets may wait for it, and it changes no kernel entry. */
+  /**
+   * Handles another firewall's answer at once, outside a round: held packets may be waiting for the answer, and handling it changes no
+   * kernel entry.
+   */
   #onAnswer(answer: DataMessage): void {
     const { context } = this;
     context.nowMs = context.ports.clock.nowMs();
@@ -157,14 +169,15 @@ export class Rounds {
     context.feed.check(context.nowMs);
   }
 
-  /** Writes the waiting records, and then a page of rows or orders. Call it only from a task of a round. */
+  /** Writes the waiting records, and then a page of rows or explicit orders (delete, mark, copy). Call it only from a task of a round. */
   async write(rows: Uint8Array, outageSeconds: number | null = null): Promise<Int32Array> {
     if (this.context.records.unwritten.size > 0) await this.#writer.writeRecords();
     this.peerRecords.answer();
     this.context.timeouts.outageSeconds = outageSeconds;
     return await this.#writer.writeRows(rows).finally(() => {
       this.context.timeouts.outageSeconds = null;
-      // A restore reports how many flows it has written.
+      // These rows are part of the restore after a boot, which reports how many flows it has written. So the counters are passed on at
+      // once.
       if (outageSeconds !== null) this.context.feed.flush();
     });
   }
@@ -231,8 +244,9 @@ export class Rounds {
   }
 
   /**
-   * While events are lost, an entry may be deleted without notice, and its record would keep the row from restoring it. So when the loss
-   * ends, covered and closing records are removed, and copies are written again.
+   * While events are lost, an entry may be deleted without notice, and the key's row would not restore the entry as long as the key has a
+   * record. So when the loss ends, covered and closing records are removed. The others are written again if they came from another
+   * firewall, or if this is a forwarding standby.
    *
    * @param times how often the event socket has overrun; 0 when the loss ends
    */
@@ -243,7 +257,7 @@ export class Rounds {
     if (times > 0) return;
     this.add(() =>
       records.forEach((record) => {
-        // The main thread may have missed the record's events, so it gets the record again.
+        // The main thread may have missed the record's events. So the record is marked as unreported, and is passed on again.
         if (this.context.isActive(record.group)) record.openedIn = record.reportedIn = 0;
         if (record.isCovered || record.phase > TcpState.established) records.remove(record);
         else if (
@@ -295,7 +309,7 @@ export class Rounds {
     try {
       return task();
     } catch (error) {
-      // A newer release may send what this one cannot read. The log brings the flows anyway.
+      // A newer release may send messages that this release cannot decode. They are skipped, because their flows also arrive by the log.
       if (!(error instanceof FlowCodecError)) throw error;
       this.context.feed.counts.earlyCopiesSkipped += 1;
     }

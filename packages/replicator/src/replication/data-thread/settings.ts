@@ -1,7 +1,10 @@
 import type { ReplicatorOptions } from '../../base/options.ts';
 import type { DataSettings, GroupSettings } from './messages/channel.ts';
 
-/** Stands for "no limit". V8 stores Infinity differently from a small integer, which would change the shape of the settings object. */
+/**
+ * Stands for "no limit". V8 stores Infinity differently from a small integer, so Infinity would change the shape of the settings object
+ * (see `inOneShape`).
+ */
 const unlimitedSeconds = 2 ** 30 - 1;
 
 const blocked: Required<GroupSettings> = {

@@ -5,7 +5,7 @@ export interface CacheSizes {
   readonly pendingRecords: number;
 }
 
-/** The parameters that the simulator derives from its seed. The daemon uses `defaultSetup`. */
+/** The parameters that the test simulator varies from run to run. The daemon uses `defaultSetup`. */
 export interface DataSetup {
   readonly cacheSizes: CacheSizes;
   /** Uniform in [0, 1). */

@@ -17,7 +17,7 @@ type Reason = (typeof releaseReasons)[number];
 
 interface Waiting {
   readonly record: Pending;
-  /** The firewalls whose kernels have the flow, and those that have not taken it. */
+  /** The firewalls whose kernels have the flow, and those that have refused it or could not be reached. */
   readonly takenBy: string[];
   readonly missedBy: string[];
   /** If the standbys have not all taken the flow by this time, the active node is asked to commit it at once. */
@@ -25,7 +25,10 @@ interface Waiting {
   isUrged: boolean;
 }
 
-/** The share of the deadline for which a reply waits for the standbys alone. A standby that takes longer may be dead. */
+/**
+ * The share of the deadline for which a held reply waits only for the standbys' answers. After that a commit is requested too, because a
+ * standby that takes longer may be dead.
+ */
 const patienceShare = 0.25;
 /** Without a quorum, a standby that has answered nothing for so long counts as gone, however long the deadline is. */
 const silenceMsMax = 500;
@@ -43,7 +46,7 @@ export class SyncReplies {
   readonly #peers: Peers;
   readonly #alarm: Alarm;
   readonly #waiting = new Map<Held, Waiting>();
-  /** A held packet does not show its conntrack zone. So this has the zones of the newest flows by tuple, except for zone 0. */
+  /** A held packet does not show its conntrack zone. So this map has the zones of the newest flows by tuple, except for zone 0. */
   readonly #zones = new Map<string, number>();
   readonly #probe = new FlowKeyProbe();
   readonly #tuple = new FlowRecord();
@@ -99,7 +102,7 @@ export class SyncReplies {
     };
     while (this.#keys.length < tuples.length) this.#keys.push(new FlowRecord());
     const keys = tuples.map((held, at) => this.#keyOf(held, this.#keys[at]!));
-    // If the look-up fails, the replies pass. Their events then have the flows replicated, and counted as unprotected.
+    // If the look-up fails, the replies are released. Their flows are then replicated from the kernel's events, and counted as unprotected.
     await context.ports.kernel.lookup(keys, 'original', onFound).catch(() => undefined);
     while (found.length > 0)
       this.#send(found.splice(0, recordsMax).filter((it) => !it.record.isRemoved));
@@ -142,8 +145,9 @@ export class SyncReplies {
   }
 
   /**
-   * Makes the pending record for a held reply. If the entry is closing, it is of the tuple's earlier connection: the kernel has missed the
-   * SYN, or a late close has overwritten the handshake. The record then replaces the entry by a handshake.
+   * Makes the `Pending` record, the flow's uncommitted state, for a held reply. If the entry is closing, it is of the tuple's earlier
+   * connection: the kernel has missed the SYN, or a late close has overwritten the handshake. The record is then made as a new handshake,
+   * and is written over the closing entry.
    */
   #open(entry: FlowFields, group: number): Pending {
     if (!isClosingTcp(entry)) return this.#local.open(entry, group, DataEvent.held);
@@ -182,8 +186,8 @@ export class SyncReplies {
   }
 
   /**
-   * When the standby that has been silent longest counts as gone. That matters only without a quorum: during an election, live standbys
-   * still answer, if slowly. With a quorum, a commit protects the flow in place of a silent standby.
+   * When the standby that has been silent longest counts as gone. With a quorum it never does, because a commit protects the flow in place
+   * of a silent standby. Without a quorum, as during an election, replies keep waiting for the standbys only while those still answer.
    */
   #standbyGoneAtMs(): number {
     const { settings, deadlineMs } = this.#context;
@@ -206,7 +210,7 @@ export class SyncReplies {
     const isOver = isLate || nowMs >= Math.max(patientUntilMs, goneAtMs);
     if (!isOver && standbys.length > 0 && standbys.every(mayTake)) return 'wait';
     if (!hasQuorum) return 'no-quorum';
-    // A MASTER that is not the active node yet is about to become it, so its replies wait for a commit until their deadline.
+    // A MASTER that is not the active node yet is about to become active, so its replies wait for a commit until their deadline.
     const hasWriter = mode === 'active' || (forwards && active !== null && mayTake(active));
     if (!hasWriter && (isLate || !isMaster)) return 'not-active';
     return isLate ? 'deadline' : 'commit';

@@ -3,8 +3,9 @@ import { recordsMax } from './messages/peer-message.ts';
 import type { Pending } from './records/pending.ts';
 
 /**
- * If the kernel cannot take all records at once, new ones come before the backlog. In both, TCP comes before other protocols, because
- * a lost entry ends a TCP connection. Otherwise the records keep their order, so that a close precedes the next use of its NAT port.
+ * Sorts the pending records, the uncommitted flow changes, if they do not fit into one batch. New records come before the backlog, which is
+ * left over from earlier writes. Within each of the two, TCP comes before other protocols, because a lost entry ends a TCP connection.
+ * Otherwise the records keep their order, so that a close precedes the next use of its NAT port.
  */
 export function inWriteOrder(unwritten: Pending[]): Pending[] {
   if (unwritten.length <= recordsMax) return unwritten;

@@ -10,7 +10,10 @@ import { secondsOf } from './planner/plan-record.ts';
 import type { Pending } from './records/pending.ts';
 import type { Write } from './write.ts';
 
-/** Notes the result of a record's write, and passes it on to the main thread. */
+/**
+ * Notes the result of writing a pending record to the kernel, and informs the main thread. A pending record is a connection of which this
+ * node knows more than the log does.
+ */
 export function finishRecord(context: DataContext, write: Write, role: Role): void {
   const { hasRaced } = write;
   const record = write.record!;
@@ -19,14 +22,15 @@ export function finishRecord(context: DataContext, write: Write, role: Role): vo
   const { records, feed, newEntries } = context;
   record.result = result;
   if (record.isRemoved || record.entry === 'deleted') return;
-  // The write has deleted an unreplied flow that had the same NAT port. The server's reply to that flow may take another path than the held
-  // reply, and arrive here. So this firewall drops such replies too.
+  // Another firewall holds the first reply of the record's flow, and the write has deleted an unreplied flow that had the same NAT port.
+  // The server's reply to the deleted flow may arrive here, and would go to the wrong client. So this firewall, too, drops held replies
+  // with that tuple.
   if (result === WriteResult.clashed)
     context.clashed.add(replyProbeOf(records.read(record)).text(), null);
   const { mode, epoch } = role;
   if (result !== WriteResult.taken && result !== WriteResult.clashed) {
-    // The record of a close stays although it was not written. It keeps its connection's late commits from overwriting the tuple's next
-    // handshake.
+    // The record of a close stays although it was not written. While the record exists, late commits of the closed connection are not
+    // written to the kernel, where they could overwrite the tuple's next handshake.
     if (mode !== 'active' && record.phase > TcpState.established) record.entry = 'missing';
     else {
       if (record.entry === 'present') feed.add(DataEvent.dropped, records.read(record));
@@ -34,8 +38,8 @@ export function finishRecord(context: DataContext, write: Write, role: Role): vo
     }
     return;
   }
-  // A claim has put the flow into the kernel for its held reply, but the flow is not admitted to the log, or not yet. So it goes back to
-  // being a new entry without a record.
+  // The flow was written only so that its held first reply can pass (a claim). It does not meet the conditions for replication, or not yet.
+  // So the record is removed, and the entry is tracked like any other new entry.
   if (
     record.source === 'claim' &&
     !record.isLogged &&
@@ -64,9 +68,9 @@ export function finishRecord(context: DataContext, write: Write, role: Role): vo
 }
 
 /**
- * Whether this node, which is still active but has lost the VIPs, leaves a new connection to the next MASTER. That firewall has opened the
- * connection, and logs it in its own epoch. A row from this epoch would look to it like a flow that its kernel has yet to get, and would
- * bring the connection back after it has closed.
+ * Whether this node, which is still active but has lost the VIPs, leaves a new connection to the next MASTER. The next MASTER has opened
+ * the connection, and logs it in its own epoch. If this node logged the connection, the next MASTER would treat it as a flow that its
+ * kernel has yet to get, and would create it again after it has closed.
  */
 function isLeftToNextEpoch(context: DataContext, record: Pending): boolean {
   const { hasLostTraffic, epoch } = context.role(record.group);
@@ -74,7 +78,9 @@ function isLeftToNextEpoch(context: DataContext, record: Pending): boolean {
   return hasLostTraffic === true && isNew && !record.isLocal;
 }
 
-/** Notes what a row's write, or an order, has done to the record of its key and to the counters. */
+/**
+ * Updates the counters and the key's pending record after the write of a row (a committed flow) or of an explicit order, such as a delete.
+ */
 export function finishRow(context: DataContext, write: Write, role: Role): void {
   const { records, generations, feed, nowMs } = context;
   const { reason, record } = write;
@@ -92,7 +98,8 @@ export function finishRow(context: DataContext, write: Write, role: Role): void 
   } else if (role.mode === 'active') {
     if (isWritten) record.entry = action === 'delete' ? 'deleted' : 'present';
   } else if (isRow && action === 'none') {
-    // The covered record has only waited for its row, so it can be removed now. A half-open one stays for the end of its handshake.
+    // A covered record, one whose whole state is in the log, was kept only until its row had been planned. So it can be removed now. A
+    // half-open record stays until its handshake ends.
     if (record.isCovered && record.phase !== TcpState.synReceived) record.dueMs = nowMs;
   } else if (isRow || isWritten) {
     if (record.entry === 'missing' && !record.isCovered) records.unwritten.add(record);
@@ -100,7 +107,7 @@ export function finishRow(context: DataContext, write: Write, role: Role): void 
   }
 }
 
-/** Counts the write of a row. A row also counts as created or updated if its pending record has already done that. */
+/** Counts the write of a row. A row also counts as created or updated if its entry was already written from the pending record. */
 function count(counts: DataCounts, reason: number, action: Decision['action']): void {
   if (action === 'create' || (action === 'none' && reason === Reason.missing))
     counts.kernelCreates += 1;

@@ -37,7 +37,11 @@ class KnownKey implements Known {
   }
 }
 
-/** One flow on its way into the kernel, with all that the planner needs to know about it. The writer reuses these objects. */
+/**
+ * One flow on its way into the kernel, with all that the planner needs to know about it. The flow is a pending record, which has state that
+ * the log lacks, or an item of a page from the main thread: a row (a committed flow) or an explicit order. `KernelWriter` reuses these
+ * objects.
+ */
 export class Write extends KnownKey implements Wanted, Found {
   /** All writes share this buffer, so it stays in the CPU's cache. The next `refresh()` overwrites it, and `keep()` copies it. */
   flow = recordCell;
@@ -71,8 +75,8 @@ export class Write extends KnownKey implements Wanted, Found {
   get hasClosedHere(): boolean {
     const { context, group } = this;
     if (!context.role(group).isOnlyForwarder) return false;
-    // Without a generation the connection's age is unknown. But it is at least as old as this MASTER's tenure, during which no other
-    // firewall can have opened a connection.
+    // The connection's age comes from its generation, a timestamp of its start. Without one, the connection is assumed to be as old as this
+    // MASTER's tenure, the time in which it alone has forwarded: no other firewall can have opened a connection since.
     const ageMs = this.#generation > 0 ? this.ageMs : context.tenureMs(group);
     return context.closedTuples.hasClosedSince(this.hash, context.nowMs - ageMs);
   }
@@ -86,7 +90,7 @@ export class Write extends KnownKey implements Wanted, Found {
     return this.reset(null, 0);
   }
 
-  /** Reuses this object for the row at this position of a page or, with null, for its pending record. */
+  /** Reuses this object for the flow at this position of `page` or, if `page` is null, for `this.record`. */
   reset(page: RecordReader | null, position: number): this {
     this.#page = page;
     this.#at = position;
@@ -106,7 +110,8 @@ export class Write extends KnownKey implements Wanted, Found {
       this.reason = tag & (noteFactor - 1);
       this.notes = (tag / noteFactor) | 0;
       this.#generation = value;
-      // An order is carried out in any role, and its flow may be in no group.
+      // The flow of an explicit order may be in no traffic group. It then gets group 0, which is harmless, because an order ignores the
+      // role.
       this.group = Math.max(0, this.context.selectors.indexOf(flow));
       this.find(flow);
     } else if (this.record!.isRemoved || this.record!.entry === 'deleted') return false;

@@ -1,13 +1,13 @@
 import type { Pending } from './records/pending.ts';
 
-/** How long a new connection waits here. Most short connections have closed by then. The wait adds to the time until a flow is on disk. */
+/** How long a new connection waits here. Most short connections have closed by then. The wait delays the flow's commit. */
 const youngMs = 200;
 /** The most connections that wait. Beyond this number the oldest one is released early. */
 const connectionsMax = 8_192;
 
 /**
- * The active node's new connections that the main thread has not received yet, oldest first. Meanwhile their events are merged into their
- * pending records, so the main thread gets one event in place of several.
+ * The active node's new connections that the main thread has not received yet, oldest first. While a connection waits here, its kernel
+ * events are merged into its `Pending` record, so the main thread later gets one event in place of several.
  */
 export class YoungConnections {
   readonly #onRelease: (record: Pending) => void;

@@ -1,3 +1,10 @@
+/**
+ * The messages between the main thread and the data thread.
+ *
+ * Terms: a row is a committed flow in the replicated table. A pending record is a connection of which this node knows more than the log
+ * does. A generation is a number that orders the connections of one tuple. A `records` field is a packed list of flows, each with two
+ * numbers, a tag and a value (`RecordWriter`).
+ */
 import type { ReplicatorOptions } from '../../../base/options.ts';
 import {
   type FlowTimeouts,
@@ -7,7 +14,7 @@ import {
 } from '../../../base/ports.ts';
 import type { AddressRoles } from '../../../cluster/members/address-roles.ts';
 
-/** The main thread's end of an ordered channel to its `DataLoop`. Messages survive a structured clone. */
+/** The main thread's end of an ordered channel to its `DataLoop`. Every message must be fit for a structured clone. */
 export interface DataChannel {
   post(message: ToDataThread): void;
   listen(listener: (message: FromDataThread) => void): void;
@@ -24,27 +31,30 @@ export interface GroupSettings {
   /** This firewall has been MASTER since its last resync as a standby, so its kernel may have flows that the log never had. */
   readonly wasMaster?: boolean;
   /**
-   * The tenure (see `hasTenure`) began before this daemon started, and still lasts. So a flow of that time which the kernel lacks has
-   * closed.
+   * The tenure (see `hasTenure`) began before this daemon started, and still lasts. So if the kernel lacks a flow that began here before
+   * the daemon's start, that flow has closed.
    */
   readonly hasResumed?: boolean;
   /**
-   * This MASTER is in a tenure: the time from when its kernel was filled until the traffic leaves it (`Tenure`). No other firewall forwards
-   * the group's packets, so a connection that began here in that time, and that the kernel lacks, has ended.
+   * This MASTER is in a tenure: the time from when its kernel was filled from the table until the traffic leaves it (`Tenure`). No other
+   * firewall forwards the group's packets, so a connection that began here in that time, and that the kernel lacks, has ended.
    */
   readonly hasTenure?: boolean;
   /** This firewall is MASTER, and no standby forwards the group's packets. */
   readonly isOnlyForwarder?: boolean;
   /** This node is still the active node, but the VIPs have left it, and the packets with them. */
   readonly hasLostTraffic?: boolean;
-  /** The number of event losses that a finished resync has made up for. No event is missing while it equals `NodeFeed.losses`. */
+  /** How many losses of kernel events the finished resyncs have repaired. If this equals `NodeFeed.losses`, no loss is left unrepaired. */
   readonly resyncedLosses?: number;
   readonly isTableFull: boolean;
 }
 
 /** All that the data thread knows of the cluster. */
 export interface DataSettings {
-  /** This node's member number (`memberNumberOf`), which is part of each generation that it gives out. */
+  /**
+   * This node's position among the firewalls (`memberNumberOf`). It goes into the low bits of each generation, the number that this node
+   * gives to a new connection, and so shows where the connection began.
+   */
   readonly number: number;
   /** How many members are firewalls, and not witnesses. */
   readonly firewalls: number;
@@ -54,11 +64,11 @@ export interface DataSettings {
   readonly peers: readonly string[];
   readonly standbys: readonly string[];
   readonly hasQuorum: boolean;
-  /** Whether this kernel has every flow of the table that still lives. */
+  /** Whether this kernel has every committed flow that has not ended. */
   readonly isInSync: boolean;
   /** Whether some connected standby cannot be sent records directly, and so gets new flows only from the log. */
   readonly needsLog: boolean;
-  /** The active node commits about once a second, and sends closes and marks directly. */
+  /** The active node commits about once a second, and sends closes and mark changes directly to the standbys. */
   readonly commitsRarely?: boolean;
   readonly timeouts: FlowTimeouts;
   readonly groups: readonly GroupSettings[];
@@ -74,7 +84,7 @@ export type DataRequest =
   /** Expectations, with the tag `DataEvent.expected` or `unexpected`. */
   | { readonly kind: 'expect'; readonly records: Uint8Array }
   | { readonly kind: 'lookup'; readonly by: LookupBy; readonly records: Uint8Array }
-  /** The keys of flows in mode `delayed` that are due. */
+  /** The keys of flows in the replication mode `delayed` whose delay is over. */
   | { readonly kind: 'open'; readonly records: Uint8Array }
   | { readonly kind: 'catch-up' };
 
@@ -90,7 +100,7 @@ export interface Commit {
 
 /**
  * A change of the revoked keys, which are those of flows that an operator or a program has deleted on this MASTER. It has the key as text,
- * whether that is revoked from now on, and the applied log index at the delete. Release 0.5.0 has stored no index.
+ * whether the key is revoked from now on, and the applied log index at the delete. Release 0.5.0 has stored no index.
  */
 export type KeyChange = readonly [key: string, isRevoked: boolean, index?: number];
 
@@ -117,17 +127,17 @@ export type ToDataThread =
  */
 export const DataEvent = {
   ...KernelEventKind,
-  /** A look-up has completed a new flow. */
+  /** A look-up has found a new flow, or the attributes that its events lacked. */
   found: 4,
   /** The flow's reply is held for the mode `sync`. */
   held: 5,
-  /** The active node's kernel has taken a pending record. */
+  /** The active node's kernel has been written from a pending record, so the flow can be logged. */
   written: 6,
   /** The entry was deleted, because another flow has one of its tuples. */
   displaced: 7,
   /**
-   * The flow's pending record will not be committed, so its row decides the entry again. If the entry has lost a conflict with another
-   * flow, the value is the `WriteResult`, negated if no packets have used the entry here.
+   * The flow's pending record will not be committed, so the kernel entry has to follow the key's row again. If the entry has lost a
+   * conflict with another flow, the value is the `WriteResult`, negated if no packets have used the entry here.
    */
   dropped: 8,
   /** The entry has changes that the log lacks, so a running resync must not undo them. */
@@ -141,7 +151,10 @@ export const DataEvent = {
 } as const;
 export const portIdFactor = 16;
 export const eventsPerReceipt = 32;
-/** The value of an event that must not go into the log, because another event covers it. */
+/**
+ * The value of an event that must not go into the log, because another event has the same change, or because it is of an earlier
+ * connection.
+ */
 export const withheld = -1;
 export const releaseReasons = ['deadline', 'no-quorum', 'not-active', 'table-full'] as const;
 
@@ -166,7 +179,7 @@ export class DataCounts {
   /** These two are added to the counters `relayConflicts` and `kernelFailures`. */
   clashes = 0;
   failedSends = 0;
-  /** Added to the counter `events.update`: the events that were merged into a young connection's record, and not passed on. */
+  /** Added to the counter `events.update`: the events of new connections that were merged in `YoungConnections`, and not passed on singly. */
   mergedEvents = 0;
 }
 

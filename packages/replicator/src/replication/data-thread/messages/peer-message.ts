@@ -4,27 +4,31 @@ import type { RecordWriter } from './record-list.ts';
 /** The numbers in this file are part of the protocol between members. */
 export const MessageKind = {
   /**
-   * Pending records, each with its generation as the tag and its revision as the value. If the log has the connection, the tag is the
-   * negated generation, or 0.
+   * Pending records: connections of which the sender knows more than the log does. In the `RecordWriter` list, each has its generation as
+   * the tag and its revision as the value. The generation orders the connections of one tuple, and the revision orders the changes of a
+   * mark or of labels. If the log has the connection, the tag is the negated generation, or 0.
    */
   state: 1,
-  /** The tuples of held packets. The receiver answers with its kernel's entries that have them. */
+  /** The tuples of held packets. The receiver answers with the entries that its kernel has under those tuples. */
   ask: 2,
   /** One `WriteResult` for each record of a `state`, or the entries that an `ask` has found. */
   answer: 3,
 } as const;
 
 export const MessageFlag = {
-  /** The sender holds the first replies of these flows. They are about to be answered, so they take their NAT ports from unreplied flows. */
+  /**
+   * The sender holds the first replies of these flows. If an unreplied flow has the same NAT port on the receiver, the sent flow replaces
+   * it.
+   */
   claim: 1,
-  /** The sender's kernel has every flow of the table that still lives. */
+  /** The sender's kernel has every committed flow that has not ended. */
   inSync: 2,
   /** A held reply or a standby waits for the commit of records that were sent before. */
   urgent: 8,
 } as const;
 
 export const WriteResult = {
-  /** The record may be taken when it is repeated. */
+  /** The flow was not written, but a later attempt may succeed. */
   later: 0,
   /** The kernel has the flow. */
   taken: 1,
@@ -35,14 +39,17 @@ export const WriteResult = {
   /** Another open flow has the flow's original tuple, or its reply tuple. */
   originalInUse: 4,
   replyInUse: 5,
-  /** Only for rows, and never sent: the kernel has no capacity, or the row lacks its sequence offsets. */
+  /**
+   * Only for the writes of committed flows, and never sent to a peer. `full`: the kernel has no capacity. `incomplete`: the flow lacks its
+   * sequence offsets.
+   */
   full: 6,
   incomplete: 7,
   /** An operator or a program has deleted the connection on the MASTER. */
   revoked: 8,
 } as const;
 
-/** The most records in a message, and in a batch for the kernel, where each takes up to three netlink messages. */
+/** The most records in a message, and in a batch for the kernel, where each record takes up to three netlink messages. */
 export const recordsMax = 80;
 /** The interval at which a record is repeated until the active node has it. */
 export const repeatMs = 100;
@@ -53,7 +60,7 @@ export interface Header {
   /** 0 if no answer is wanted. */
   readonly id: number;
   readonly from: string;
-  /** The sender's `GenerationClock`, and the last log entry that its records reflect. */
+  /** `clock`: the time of the sender's `GenerationClock`. `index`: the last log entry that the sender has merged into its records. */
   readonly clock: number;
   readonly index: number;
 }

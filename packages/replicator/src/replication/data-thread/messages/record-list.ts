@@ -15,8 +15,8 @@ const numberBytes = 16;
 const bareKey = new FlowRecord();
 
 /**
- * Packs flows for another thread or firewall. Each flow has two numbers, a tag and a value, whose meaning depends on the message. The bytes
- * are the count of flows, all numbers, and then the flows, encoded as the log's operations.
+ * Packs flows for another thread or firewall. Each flow has two numbers, a tag and a value, whose meaning depends on the message. The
+ * layout is: the count of flows, the tags and values of all flows, and then the flows, encoded like the operations in the log.
  */
 export class RecordWriter {
   readonly #operations = new OperationWriter({ byteLengthMax: 32 * 1024 * 1024 });
@@ -47,7 +47,7 @@ export class RecordWriter {
     this.#operations.expect(expectation);
   }
 
-  /** @param headerBytes left free for the caller */
+  /** @param headerBytes the number of bytes at the start of the result that are left free for the caller's header */
   pack(headerBytes = 0): Buffer {
     const { count } = this;
     const operations = this.#operations.view();
@@ -81,7 +81,7 @@ export class RecordWriter {
   }
 }
 
-/** Reads the bytes of a `RecordWriter`. Malformed ones throw a `FlowCodecError`. */
+/** Reads the bytes of a `RecordWriter`. Malformed bytes throw a `FlowCodecError`. */
 export class RecordReader {
   tag = 0;
   value = 0;

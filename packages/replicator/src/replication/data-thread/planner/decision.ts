@@ -2,15 +2,15 @@ import { WriteResult } from '../messages/peer-message.ts';
 
 /** The planner's decision for one flow. */
 export interface Decision {
-  /** `create` first deletes the entries that were found. `renew` sets only the timeout. */
+  /** `create` first deletes the entries that the look-up has found under the flow's tuples. `renew` sets only the timeout. */
   readonly action: 'none' | 'look-up' | 'create' | 'update' | 'renew' | 'mark' | 'delete';
   /** The `WriteResult` of the write, unless the kernel returns an error for the action. */
   readonly result: number;
   readonly seconds: number;
   readonly setsLiberal?: boolean;
   /**
-   * The entry that was found has something that the log lacks, so it becomes a pending record. `same`: it is of the planned flow's
-   * connection. `next`: it is of the tuple's next connection, whose last packet was `seconds` ago.
+   * Set if the looked-up entry has state that the log lacks, and so is to be reported to the active node. `same`: the entry is of the
+   * planned flow's connection. `next`: the entry is of the tuple's next connection, whose last packet was `seconds` ago.
    */
   readonly reports?: 'same' | 'next';
 }

@@ -3,18 +3,26 @@ import type { EntryTimeouts } from '../../kernel/entry-timeouts.ts';
 import type { GroupSettings } from '../messages/channel.ts';
 import type { Pending } from '../records/pending.ts';
 
-/** Why a flow is submitted to the planner. A reason names a situation, and the planner chooses the command. */
+/**
+ * Why a flow is submitted to the planner. A reason names a situation, and the planner chooses the command. A row is a committed flow in the
+ * replicated table. A pending record is a connection of which this node knows more than the log does.
+ */
 export const Reason = {
   /** A pending record has changed. */
   pending: 0,
   /** A row has changed. With `missing` no entry is expected in the kernel, and with `changed` one is. */
   missing: 1,
   changed: 2,
-  /** A dump has shown that the row's entry needs attention. */
+  /** A resync's dump has shown that the row's entry may have to be updated, replaced or reported. */
   dumped: 3,
-  /** The row's packets have passed another firewall until now, or may have. So this kernel's timeout is wrong. */
+  /**
+   * The row's packets have passed another firewall until now, or may have. They have not renewed this kernel's entry, so its timeout has to
+   * be set again.
+   */
   movedHere: 4,
-  /** The row's UDP stream is about to expire on this active node, and a standby may have yet to report its last packet. */
+  /**
+   * The row's UDP stream is about to expire on this active node, and a standby may have forwarded a later packet without reporting it yet.
+   */
   expiring: 5,
   /** The row's packets pass another firewall from now on. So this kernel's TCP windows go stale. */
   movedAway: 6,
@@ -22,9 +30,12 @@ export const Reason = {
   closed: 7,
   expired: 8,
   revoked: 9,
-  /** A dump has shown this entry, and it has no row. */
+  /** A resync's dump has found an entry that has no row. */
   extra: 10,
-  /** Explicit orders for this kernel alone, which are carried out in any role. `copy` creates the entry without an extended timeout. */
+  /**
+   * Explicit orders for this kernel alone, which are carried out in any role. `copy` creates an entry with exactly the flow's timeout,
+   * without the extra time that a standby's entries get.
+   */
   delete: 11,
   mark: 12,
   copy: 13,
@@ -51,7 +62,10 @@ export interface Wanted extends Known {
   readonly flow: FlowFields;
   /** `RowNote` bits. */
   readonly notes: number;
-  /** Both come from the generation: how long ago the connection began, and whether on this firewall. Infinity and false without one. */
+  /**
+   * How long ago the connection began, and whether on this firewall. Both are read from its generation, a timestamp that includes the
+   * member's number (`GenerationClock`). If the generation is unknown, they are Infinity and false.
+   */
   readonly ageMs: number;
   readonly isOwn: boolean;
   /** Since this connection began, packets have closed a TCP connection with its key on this MASTER. */
@@ -74,11 +88,14 @@ export interface Role extends Omit<GroupSettings, 'active' | 'isMaster' | 'isTab
    */
   readonly events: 'complete' | 'losing' | 'lost';
   readonly isSteered: boolean;
-  /** For how long this daemon has known of the present tenure (`GroupSettings.hasTenure`); 0 outside a tenure. */
+  /**
+   * For how long this daemon has known of the present tenure; 0 outside one. A tenure is the time in which this MASTER has a filled kernel
+   * and alone forwards the group's packets (`GroupSettings.hasTenure`).
+   */
   readonly tenureMs?: number;
   readonly uptimeMs: number;
   readonly timeouts: EntryTimeouts;
-  /** Whether the flow passes the replication filter, and whether it has come far enough to be replicated. */
+  /** `isReplicated`: the flow passes the replication filter. `isAdmitted`: it is far enough on to be replicated, by default after a reply. */
   isReplicated(flow: FlowFields): boolean;
   isAdmitted(flow: FlowFields): boolean;
 }

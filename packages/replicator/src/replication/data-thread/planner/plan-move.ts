@@ -8,7 +8,10 @@ import { type Found, Reason, type Role, type Wanted } from './plan-facts.ts';
 
 const liberal: Decision = { ...nothing, setsLiberal: true };
 
-/** Plans a row whose packets move to or from this firewall. The entry's state stays. Only its timeout or its TCP window check changes. */
+/**
+ * Plans the write for a row, a committed flow, whose packets move to or from this firewall. The entry's state stays. Only its timeout or
+ * its TCP window check changes.
+ */
 export function planMove(
   { reason, flow, record }: Wanted,
   found: Found | null,
@@ -16,8 +19,8 @@ export function planMove(
 ): Decision {
   const { timeouts, mode } = role;
   if (reason === Reason.movedAway && flow.protocol !== Protocol.tcp) return nothing;
-  // `be_liberal` is set without a look-up, unless this firewall forwards and has lost events. The entry may then be of the tuple's next
-  // connection, and only its window check shows that, so the check must not be turned off blindly.
+  // `be_liberal` is set without a look-up, unless this firewall forwards and has lost events. In that case the entry may be of the tuple's
+  // next connection. The only sign of that is that the entry lacks `be_liberal`, so the flag must not be set blindly.
   if (reason === Reason.movedAway && (role.events === 'complete' || !role.forwards)) return liberal;
   if (found === null) return lookUp;
   const entry = found.same;
@@ -28,7 +31,7 @@ export function planMove(
   // Packets may have ended the handshake, or begun the close, since the row was read.
   const isAhead = isEstablishedTcp(entry) || (isClosingTcp(entry) && !timeouts.isExtended(entry));
   // A kernel that has missed an acknowledgement would keep giving the entry the short timeout for unacknowledged data. The message that
-  // sets `be_liberal` also clears that flag.
+  // sets `be_liberal` also clears the entry's flag for unacknowledged data.
   const setsLiberal = hasUnacknowledgedData(entry) && !checksWindows(entry);
   return { ...take('renew', timeouts.rearmedSeconds(isAhead ? entry : flow)), setsLiberal };
 }

@@ -1,17 +1,21 @@
 /**
  * Plans the write of a pending record: a connection that the log does not have yet, or not in this state.
  *
- * A record is written in every injection mode, so packets may be using the entries that are in its way. And no commit has decided about it, so
- * it may be late: its connection may have closed, and the tuple or the NAT port may have its next connection. The plan depends on the look-up:
+ * A record is written in every injection mode, so packets may be using the entries that have its tuples. And the log has not ordered the record,
+ * so it may be late: its connection may have closed, and a newer connection may have the tuple or the NAT port. The plan depends on the look-up:
  *
  *   the kernel has                           the plan
  *   nothing                                  Create the entry, unless this MASTER had the connection and has seen it end.
- *   the key with the same NAT                Bring the entry up to the record (`planSame`).
+ *   the key with the same NAT                Update the entry to the record's state (`planSame`).
  *   the key with other NAT                   Replace the entry only if its connection is over (`mayReplace`), or the active node has decided so.
- *   another flow with the record's NAT port  The same for that flow (`planOther`).
+ *   another flow with the record's NAT port  Replace that flow's entry on similar conditions (`planOther`).
  *
  * A refusal has one of four results. `later`: the sender may repeat the record. `obsolete`: the connection is over. `originalInUse` and
  * `replyInUse`: another connection has the key or the NAT port, and the active node decides between the two.
+ *
+ * Terms: a record is `logged` if the log has created its connection. The committed flow is then a row of the replicated table. A claim is a
+ * record whose sender holds the connection's first reply until this kernel has the flow. A tenure is the time in which this MASTER has a
+ * filled kernel and alone forwards the group's packets.
  *
  * Invariants:
  * - A close is never written to an entry that may be the tuple's next connection.
@@ -54,15 +58,16 @@ export function planRecord(wanted: Wanted, found: Found | null, role: Role): Dec
   if (mayHaveClosed && (same === null || !sameReply(same, flow)))
     return refuse(WriteResult.obsolete);
   if (hasMissedClose && same !== null && isClosingTcp(same)) return refuse(WriteResult.obsolete);
-  // A close must not hit the tuple's next connection. That is a new handshake or, on a MASTER that kept the traffic across a restart of its
-  // daemon, any open entry: its kernel has seen every close itself.
+  // A close must not hit the tuple's next connection. The entry is of that connection if it is a new handshake. On a MASTER that kept the
+  // traffic across a restart of its daemon, any open entry is too, because the close has passed this kernel and would have closed the old
+  // entry.
   if (same && isClosingTcp(flow) && (isNextHandshake(same) || (role.hasResumed && isOpenTcp(same))))
     return refuse(WriteResult.obsolete);
   if (same !== null && sameReply(same, flow)) return planSame(wanted, same, found.hasRaced, role);
   if (record.isLogged && record.entry !== 'present') {
     if (isClosingTcp(flow)) return refuse(WriteResult.obsolete);
-    // The log has this connection, so its row will create the entry. Only a claim cannot wait for that: its sender holds the first reply
-    // until it knows whether the NAT port clashes here.
+    // The log has this connection, so its row will create the entry. Only a claim cannot wait for the row, because the claim's sender holds
+    // the first reply until it learns whether the NAT port clashes here.
     if (role.mode !== 'active' && record.source !== 'claim') return refuse(WriteResult.later);
   }
   if (same !== null && !isDecided(record, role) && !mayReplace(flow, record, same))
@@ -105,8 +110,8 @@ export function secondsOf(wanted: Wanted, { mode, timeouts }: Role): number {
 function mayBeNext({ record, isNew, isRecent }: Wanted, entry: FlowFields, role: Role): boolean {
   if (record!.phase <= TcpState.established)
     return record!.source === 'peer' && stageOf(entry) === TcpState.synSent && isRecent;
-  // The record is closing. A newer connection has no record if its replication mode or the admission filter holds it back, or if its events
-  // were lost.
+  // The record is closing. A newer connection has no record if it is not to be replicated yet (because of its replication mode or the
+  // admission rules), or if its events were lost.
   const isUnknown = (isNew && isReplied(entry)) || (role.events !== 'complete' && role.forwards);
   return isUnknown && !isClosingTcp(entry);
 }
@@ -128,8 +133,9 @@ function isOfEarlierRun(wanted: Wanted, { uptimeMs }: Role): boolean {
 }
 
 /**
- * Whether the unlogged connection began in this kernel during the present tenure (`GroupSettings.hasTenure`), and the record may not show
- * its end: another firewall has sent it back, or its last events may be lost. If the entry is gone, the connection has ended.
+ * Whether the unlogged connection began in this kernel during the present tenure, and the record may not show the connection's end: another
+ * firewall has sent the record back, or the connection's last events may be lost. In that case, a missing entry means that the connection
+ * has ended.
  */
 function isOfTenure(wanted: Wanted, role: Role): boolean {
   const record = wanted.record!;
@@ -147,19 +153,20 @@ function planOther(wanted: Wanted, other: FlowFields, known: Known, role: Role):
   if (standing === 'over' || isStray(other, flow) || created.action === 'none') return created;
   if (record.source === 'claim') {
     if (!isReplied(other)) return { ...created, result: WriteResult.clashed };
-    // The claiming firewall could give out the port only because it lacks the other flow. So that flow has expired there.
+    // The claim's sender could give out the port only because its kernel lacks the other flow. So the other flow has expired there, and is
+    // replaced here too.
     if (isHalfOpenTcp(other) || (standing === 'logged' && !isOpenTcp(other))) return created;
   }
-  // The active node's choice frees the port of a logged flow. But an unreplied flow on a forwarding firewall keeps it, because the clash is
-  // found only when that flow's reply is held.
+  // If the active node has given the port to the record's flow, a logged flow loses it. The exception is an unreplied flow on a forwarding
+  // firewall: its entry stays, so that the clash is detected when its own first reply is held.
   const isFree =
     isDecided(record, role) && standing === 'logged' && (isReplied(other) || !role.forwards);
   return isFree ? created : refuse(WriteResult.replyInUse);
 }
 
 /**
- * Classifies an entry that is in a record's way. `over`: its connection is closed or replaced. `new`: other firewalls may not know of it.
- * `logged`: neither, so the active node is taken to know it.
+ * Classifies an entry that is in a record's way. `over`: its connection is closed or replaced. `new`: other firewalls may not know of the
+ * connection. `logged`: neither of these, so the active node is assumed to know the connection.
  */
 function standingOf(known: Known, entry: FlowFields): 'over' | 'new' | 'logged' {
   const { record } = known;
@@ -169,8 +176,8 @@ function standingOf(known: Known, entry: FlowFields): 'over' | 'new' | 'logged' 
   if (record === undefined) return 'logged';
   const isClosed = record.phase === TcpState.lastAck;
   if (!sameReply(known.recordFlow, entry)) {
-    // The record with the entry's key has other NAT. It is of the tuple's next connection, so the entry is over, unless the record is
-    // another firewall's late report of an earlier connection.
+    // The record with the entry's key has other NAT. Normally that record is of the tuple's next connection, so the entry's connection is
+    // over. The exception is another firewall's late report of an earlier connection.
     const isReport =
       record.source === 'peer' && record.entry === 'missing' && record.predecessor === 'none';
     return isReport && (isClosed || !supersedes(known.recordFlow, entry)) ? 'logged' : 'over';
@@ -180,8 +187,9 @@ function standingOf(known: Known, entry: FlowFields): 'over' | 'new' | 'logged' 
 }
 
 /**
- * Whether the entry is the handshake of the tuple's next connection: it is unreplied, or a handshake has reused an old entry. A reused
- * entry stays ASSURED, and checks TCP windows again. While its SYN-ACK is held, no event shows the reuse.
+ * Whether the entry is the handshake of the tuple's next connection: it is unreplied, or a handshake has reused an old entry. No event
+ * shows a reuse while the SYN-ACK is held. So a reused entry is recognized by its state: half-open, still ASSURED, and without
+ * `be_liberal`.
  */
 export function isNextHandshake(entry: FlowFields): boolean {
   if (!isReplied(entry)) return true;
@@ -220,9 +228,13 @@ export function establish(flow: FlowFields): FlowFields {
   return flow;
 }
 
-/** Whether the entry shows that the record's handshake has ended. Packets may be using it, so it must not be created again. */
+/**
+ * Whether the entry shows that the record's handshake has ended. Packets may then be using the entry, so it must not be deleted and created
+ * again.
+ */
 function endsHandshake(record: Pending, same: FlowFields, hasRaced: boolean, role: Role): boolean {
-  // If the last write has raced with the handshake and overwritten the entry, the rest of the handshake causes no event.
+  // The last write has raced with the handshake, and may have overwritten the entry. The rest of the handshake then causes no event, so any
+  // state after SYN_RECV counts as its end.
   if (hasRaced && record.entry === 'present') return phaseOf(same) > TcpState.synReceived;
   return (
     isOpenTcp(same) &&
@@ -247,8 +259,8 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
     const hasBegunHere = isOfEarlierRun(wanted, role) || isOfTenure(wanted, role);
     if (isClosedTcp(entry) && checksWindows(entry) && hasBegunHere)
       return refuse(WriteResult.obsolete);
-    // The entry is further on than the record. Either the record is late, or the entry is of the tuple's earlier connection. That entry is
-    // replaced, because an update could not reset its TCP windows and flags.
+    // The entry is further on than the record. Either the record is late, or the entry is of the tuple's earlier connection. In the second
+    // case the entry is replaced, because an update could not reset its TCP windows and flags.
     return record.entry === 'present' || record.isLogged
       ? refuse(WriteResult.obsolete)
       : create(wanted, role);
@@ -270,7 +282,8 @@ function planSame(wanted: Wanted, entry: FlowFields, hasRaced: boolean, role: Ro
 
 /**
  * Whether the record may replace an entry that has its key and other NAT. A logged record may be the older of the two connections, so it
- * seldom may. A claim (a held first reply) is always a new connection, even if its commit has already arrived.
+ * replaces an entry only in a few cases. A claim is always of a new connection, so it is treated as unlogged even if its commit has
+ * arrived.
  */
 function mayReplace(
   flow: FlowFields,
@@ -278,6 +291,7 @@ function mayReplace(
   entry: FlowFields,
 ): boolean {
   if (!isLogged || source === 'claim') return predecessor === 'closed' || supersedes(flow, entry);
-  // An open connection that a forwarding standby reports replaces a closed entry. If it were refused, that standby would delete it.
+  // An open connection that a forwarding standby reports replaces a closed entry. If the record were refused, that standby would delete the
+  // entry of its open connection.
   return !isReplied(entry) || (source === 'peer' && isOpenTcp(flow) && isClosedTcp(entry));
 }

@@ -3,14 +3,16 @@
  *
  * A row can be older than the kernel's entry, because the log is about a second behind the packets. So the plan first asks which of the two is
  * the later connection. `role.events` says how that can be known:
- * - `complete`: no event was lost since the last resync. Every connection that packets have made here is then a pending record, or a new entry
- *   that is not replicated yet (`isNew`). Any other entry is older than the row.
- * - `lost` or `losing`: packets may have made an entry that the data thread does not know. Such an entry checks TCP windows, and a copy does
- *   not. It wins if it has had a packet since the row's connection began (`keepIfLater`).
+ * - `complete`: no event was lost since the last resync. Every connection that packets have made here then has a pending record (this
+ *   node's uncommitted state of it), or is a new entry that is not replicated yet (`isNew`). Any other entry is older than the row.
+ * - `lost` or `losing`: packets may have made an entry that the data thread does not know. Such an entry checks TCP windows. A copy, an entry
+ *   that raftwall has created, does not, because it has `be_liberal`. The unknown entry stays if it has had a packet since the row's
+ *   connection began (`keepIfLater`).
  *
  * The injection mode then decides what happens to an older entry:
  *
- *   standby  The kernel follows the table. The entry is updated or replaced. If packets pass here too, their progress is reported instead.
+ *   standby  The kernel follows the table. The entry is updated or replaced. If packets pass here too, their progress is reported
+ *            to the active node instead.
  *   addOnly  This firewall is MASTER, and not active yet. It keeps each entry that its packets may need (`masterKeeps`).
  *   active   The kernel is authoritative. A row only creates an entry that is missing.
  *
@@ -19,8 +21,8 @@
  * - A closed row is never written over a handshake of the last second, which is the tuple's next connection.
  * - On the active node, a row never replaces an entry.
  *
- * Example: fw1 commits a connection that fw2 has had as a record for a second. The commit covers the record, and the row comes up with the
- * reason `missing`. The record is still there, so the plan is `none`. If the record was lost on its way, the plan is `create`.
+ * Example: fw1 commits a connection that fw2 has had as a record for a second. fw2 then plans the new row with the
+ * reason `missing`. The record has created the entry already, so the plan is `none`. If the record never reached fw2, the plan is `create`.
  */
 import type { FlowFields } from '@raftwall/flow-table';
 import { Protocol, TcpState } from '@raftwall/netlink/constants';
@@ -89,10 +91,11 @@ function isRecordNewer(row: Wanted, { mode }: Role): boolean {
   const isOpen = record.phase <= TcpState.established;
   if (record.entry === 'missing') return !isOpen && !record.isCovered;
   // The record's entry has left this kernel. For a protocol other than TCP that is an expiry and no close, so the row restores it. A
-  // standby also restores an open TCP connection: it follows the log, whatever its kernel saw while it forwarded.
+  // standby also restores an open TCP connection: the log counts there, even if the entry was deleted while the standby forwarded.
   if (record.entry === 'deleted')
     return record.phase !== TcpState.none && !(isOpen && mode === 'standby');
-  // The row wins if the record is only a stray entry of the row's flow (`isStray`), which was mistaken for a one-way stream.
+  // The row wins if the record is of a stray entry that was mistaken for a one-way stream. A stray entry is one that a packet of the row's
+  // flow has made while the kernel lacked that flow (`isStray`).
   return record.phase !== TcpState.none || record.isLogged || !isStray(row.recordFlow, flow);
 }
 
@@ -108,13 +111,15 @@ function isContested(row: Wanted, { mode, epoch }: Role): boolean {
  * continued on another firewall.
  */
 export function isUnseenConnection(row: Wanted, entry: FlowFields, role: Role): boolean {
-  // If the key has the record of an open connection, the entry is known: it is that record's, and the active node has refused it.
+  // If the key has the record of an open connection, the entry belongs to that record, and so is known. The active node has refused that
+  // record, so the entry does not win against the row.
   if (row.record && row.record.phase <= TcpState.established) return false;
   // A firewall rule may have switched a flow's events off. So on a forwarding firewall, a dump can find an unknown entry even if no event
   // was lost.
   const isKnown = role.events === 'complete' && !(role.forwards && row.reason === Reason.dumped);
-  // `isOwn`: packets have made the entry here. For a stream other than TCP, the row may be the false one: while only this kernel had the
-  // stream, its packets made a stray entry on another firewall (`isStray`), which was logged as a one-way flow.
+  // `isOwn`: packets have made the entry here. For a protocol other than TCP, the entry may be the real stream and the row a mistake:
+  // packets of the stream have passed a firewall that lacked it, and the entry that they made there (`isStray`) was logged as a one-way
+  // flow.
   const isOwn = isOpenTcp(entry)
     ? checksWindows(entry)
     : isStray(row.flow, entry) && role.timeouts.isRenewed(entry);
@@ -144,8 +149,8 @@ function keepSameKey(row: Wanted, entry: FlowFields, role: Role): Decision | nul
 }
 
 /**
- * Whether the log has missed a close on this steering owner, as after an overload. The row's connection began in this kernel, and its
- * packets still come here. So the closed entry is not that of an earlier connection.
+ * Whether the log has missed a close on this firewall, as after an overload. Steering gives the flow to this firewall. So if the row's
+ * connection began in this kernel, the closed entry is of that connection, and not of an earlier one.
  */
 function hasClosedOnOwner(row: Wanted, entry: FlowFields, { isSteered }: Role): boolean {
   const isOwner = isSteered && (row.notes & RowNote.ownedElsewhere) === 0;
@@ -159,8 +164,8 @@ function hasMissedClose(row: Wanted, entry: FlowFields, { events }: Role): boole
 }
 
 /**
- * The row and the entry are two connections with one key, and the entry has no generation to compare. The entry stays and is reported if it
- * has had a packet since the row's connection began.
+ * The row and the entry are two connections with one key, and the kernel does not show when the entry's connection began. The entry stays
+ * and is reported if it has had a packet since the row's connection began.
  *
  * @returns null if the row replaces the entry
  */
@@ -174,8 +179,9 @@ function keepIfLater(
   const hasTrafficLeft =
     notes & RowNote.ownedElsewhere || (mode === 'standby' && !forwards && role.wasMaster);
   if (isRival && hasTrafficLeft && !isOwn) return null;
-  // The idle time comes from the timeout, in whole seconds. It is rounded up, in the row's favor, if the last packet came before this
-  // daemon started and the row began elsewhere: traffic leaves a firewall whose daemon is down, so the row is the later one.
+  // The entry's idle time is derived from its timeout, so it is exact only to a second. It is rounded up, in the row's favor, if the
+  // entry's last packet came before this daemon started and the row's connection began on another firewall. Traffic leaves a firewall whose
+  // daemon is down, so the row is then the later connection.
   const idleMs = timeouts.idleMs(
     entry,
     isRival && !isOwn && timeouts.idleMs(entry, true) > uptimeMs,
@@ -201,8 +207,8 @@ function keepOther(row: Wanted, entry: FlowFields, known: Known, role: Role): De
 }
 
 /**
- * Whether a MASTER that is not active keeps an entry that is in the row's way. It does not follow the log's deletes, so many of its entries
- * are of finished connections. It keeps only one that packets may still need.
+ * Whether a MASTER that is not active keeps an entry that is in the row's way. Such a MASTER does not apply the log's deletes, so many of
+ * its entries are of finished connections. It keeps an entry only if packets may still need that entry.
  */
 function masterKeeps(
   row: Wanted,
@@ -219,9 +225,10 @@ function masterKeeps(
 }
 
 /**
- * On a standby that forwards, most packets cause no event. This finds in the entry the progress or the renewed timeout that the log lacks.
+ * On a standby that forwards, most packets cause no event. So this function checks whether the entry has a later state or a renewed timeout
+ * that the log lacks.
  *
- * @returns null if there is none
+ * @returns null if the entry has neither
  */
 function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role): Decision | null {
   const { timeouts } = role;
@@ -230,12 +237,13 @@ function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role):
   if (lead > 0 && isClosingTcp(flow) && !timeouts.isExtended(entry)) return nothing;
   if (lead !== 0 || reason !== Reason.dumped) return null;
   if (!isOpenTcp(entry)) {
-    // The row's timeout may include `graceSeconds` from an earlier report, which the active node's entry has lost with a later packet. So
-    // the grace is added to this entry's timeout too before they are compared.
+    // After an earlier report, the row's timeout may include the extra time `graceSeconds`. A timeout that a packet has set does not. So
+    // `graceSeconds` is added to this entry's timeout before the two are compared.
     const leftSeconds = entry.timeoutSeconds + (isClosedTcp(entry) ? 0 : graceSeconds);
     const isNews =
       entry.protocol !== Protocol.tcp || leftSeconds > flow.timeoutSeconds + movedSecondsMin;
-    // A repeated FIN takes a half-closed connection to TIME_WAIT, where its data still passes.
+    // A repeated FIN takes a half-closed connection to TIME_WAIT, where the other direction's data still passes. So such an entry may be in
+    // use.
     const isInUse = stageOf(entry) === TcpState.timeWait && !timeouts.isExtended(entry);
     return isNews && (isInUse || timeouts.isRenewed(entry)) ? report : null;
   }
@@ -245,16 +253,16 @@ function reportPackets({ flow, reason }: Wanted, entry: FlowFields, role: Role):
   if (entry.timeoutSeconds >= expiringSeconds)
     return 2 * flow.timeoutSeconds < timeouts.rearmedSeconds(flow) ? report : null;
   if (hasUnacknowledgedData(entry)) return { ...report, setsLiberal: true };
-  // The entry is about to expire, so it is created again with a full timeout. The new entry shows no tracked packets, so this is repeated
-  // only after further packets, and a dead connection is not renewed forever.
+  // The entry is about to expire, so it is created again with a full timeout. The new entry has tracked no packets, so it is renewed again
+  // only if further packets pass. A dead connection therefore still expires.
   return { ...write('create', flow, role), reports: 'same' };
 }
 
 /** A standby has the entry of the row's connection. @returns null if it has to be created again */
 function follow(row: FlowFields, entry: FlowFields, role: Role): Decision | null {
   const { forwards, timeouts } = role;
-  // An entry that has tracked packets, which no longer pass here, has stale TCP windows and a stale count of retransmissions. No update
-  // resets them (docs/internals/windows.md).
+  // Packets have used this entry, but no longer pass here. So its TCP windows and its count of retransmissions are stale. No update resets
+  // them, so the entry is created again (docs/internals/windows.md).
   if (!forwards && hasTrackedPackets(entry)) return null;
   const isInUse =
     forwards && (isClosedTcp(entry) || (isOpenTcp(entry) && hasTrackedPackets(entry)));

@@ -1,15 +1,18 @@
 /**
  * The planner chooses every command that raftwall sends to a kernel for a flow. It is a pure function of three things:
- * - `wanted`: a flow, and the reason why it comes up (`plan-facts.ts`).
- * - `found`: the entries that are in its way, or null before a look-up.
- * - `role`: this firewall's injection mode, and how far it can trust its events.
+ * - `wanted`: a flow, and the reason why it is submitted (`plan-facts.ts`).
+ * - `found`: the kernel entries that have one of the flow's tuples, or null before a look-up.
+ * - `role`: this firewall's injection mode, and whether kernel events have been lost.
+ *
+ * The flow is usually a row or a pending record. A row is a committed flow in the replicated table. A pending record is a connection of which
+ * this node knows more than the log does. An order is an explicit request to delete, mark or create one entry in this kernel.
  *
  * The reason selects the file: `plan-record.ts` for a pending record, `plan-row.ts` for a row, `plan-move.ts` when a row's packets move to
  * another firewall, and `plan-end.ts` for an entry without a row. docs/internals/data-thread.md has all cases in one table.
  *
  * Invariants:
  * - A plan asks for one look-up at most. With `found`, it always decides.
- * - `delete` is only for a flow without a row, or for an operator's order. A record or a row removes an entry only by a `create` that replaces it.
+ * - `delete` is only for a flow without a row, or for an operator's order. A record or a row removes an entry only by replacing it (`create`).
  * - While injection is blocked, only records and orders are written.
  * - The active node's kernel is authoritative, so no row replaces or deletes an entry there.
  */
@@ -24,7 +27,7 @@ import { planRow } from './plan-row.ts';
 
 declare const planned: unique symbol;
 
-/** Only `plan` can make one, and `FlowBatch` sends nothing else to the kernel. */
+/** Only `plan` can make a `Command`, and `FlowBatch` sends nothing else to the kernel. */
 export type Command = Decision & { readonly [planned]: true };
 
 /** @param found null at the first call. Most flows need no look-up. The others get the action `look-up`, and are then planned again. */

@@ -2,12 +2,13 @@ import type { Clock } from '../../../base/ports.ts';
 
 const membersMax = 64;
 /**
- * The member number of a node that its own log does not list as a member yet. If it used a listed member's number, it would mistake that
- * member's connections for its own.
+ * The member number of a node that is not yet a member according to its own log. A connection's generation (see `GenerationClock`) contains
+ * the number of the member that saw it open. So with a listed member's number, the node would mistake that member's connections for its
+ * own.
  */
 const unlistedNumber = membersMax - 1;
 const unitsPerMs = 16 * membersMax;
-/** The latest start time, in the year 2109. It keeps generations safe integers, however wrong the wall clock is. */
+/** The latest start time, in the year 2109. The limit keeps the clock's values within the safe integers, however wrong the wall clock is. */
 const startMsMax = 2 ** 52 / unitsPerMs;
 
 /** Whether the member with this number has given out the generation. */
@@ -23,7 +24,7 @@ export function memberNumberOf(node: string, firewalls: readonly { id: string }[
 
 /**
  * Gives out generations, which order the connections of one tuple, and revisions, which order the changes of a mark or of labels. Both are
- * a time with the member's number in the low bits. The clock jumps forward to each time that it receives from another member, so the
+ * a time with the member's number in the low bits. The clock jumps forward whenever another member's message carries a later time, so the
  * members agree to within a message's delay, whatever their wall clocks show.
  */
 export class GenerationClock {
@@ -32,7 +33,7 @@ export class GenerationClock {
   readonly #startedAtMs: number;
   #offset: number;
 
-  /** @param wallClockMs orders the connections that open before another member is reached */
+  /** @param wallClockMs the clock's start value. It matters only until the time of another member is received. */
   constructor(clock: Pick<Clock, 'nowMs'>, wallClockMs = 0) {
     this.#clock = clock;
     this.#startedAtMs = clock.nowMs();
@@ -66,9 +67,9 @@ export class GenerationClock {
   }
 
   /**
-   * A new generation or revision, which is higher than `earlier`. Without `ageMs`, it is also higher than every time that was observed.
+   * A new generation or revision, which is higher than `earlier`. Without `ageMs`, it is also higher than every time passed to `observe`.
    *
-   * @param ageMs dates it back, for a connection that began this long ago
+   * @param ageMs dates the result back, for a connection that began this long ago
    */
   next(earlier = 0, ageMs = 0): number {
     const tick = Math.floor(Math.max(this.now - ageMs * unitsPerMs, earlier) / membersMax) + 1;

@@ -9,20 +9,22 @@ import { isReplied } from '../../flows/tcp-tracking.ts';
 /** One node's knowledge of one connection. */
 export interface Version {
   readonly flow: FlowFields;
-  /** Names the connection among those of its tuple. 0: the one that the log has. */
+  /** Tells this connection from the others with its tuple; a later connection has a higher number. 0: the connection that the log has. */
   generation: number;
   /** Orders the changes of attributes whose values do not show which is newer, such as the mark. The higher revision wins. */
   revision: number;
 }
 
-/** `rival`: two flows want the tuple with different NAT, and the active node decides. */
+/** The result of `merge`. `rival`: the two versions have the same original tuple but different NAT, so the active node has to choose one. */
 export type Merged = 'older' | 'rival' | 'unchanged' | 'advanced' | 'replaced';
 
 const { reply, status, timeout, tcp } = FlowAttribute;
 const revised = ~(reply | status | timeout | tcp);
 export const trafficStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
 
-/** Adds `incoming` to `known`. Apart from rivals, neither order nor repetition changes the result. */
+/**
+ * Merges `incoming` into `known`. Unless two versions are rivals (see `Merged`), neither the order of merges nor a repeated merge matters.
+ */
 export function merge(known: Version & { flow: FlowRecord }, incoming: Version): Merged {
   if (incoming.generation < known.generation) return 'older';
   if (isRival(known, incoming)) return 'rival';
@@ -59,8 +61,8 @@ export function phaseOf(flow: FlowFields): number {
 }
 
 /**
- * Whether `newer` replaces `older`, which has the same original tuple and other NAT. An answered TCP handshake does, because a server
- * answers a SYN only if the client has given up the old connection.
+ * Whether `newer` replaces `older`, which has the same original tuple and other NAT. For example, an answered TCP handshake replaces an
+ * open connection, because a server answers a SYN only if the client has given up the old connection.
  */
 export function supersedes(newer: FlowFields, older: FlowFields): boolean {
   if (isClosingTcp(older) || !isReplied(older)) return true;
@@ -78,8 +80,8 @@ function isRival(known: Version, { flow, generation }: Version): boolean {
 function advance(known: Version, { flow: seen, revision }: Version): boolean {
   const { flow } = known;
   const { attributes } = seen;
-  // `lead` decides whose timeout is kept. All closing states count as equal here, because a FIN in each version closes the connection
-  // although neither version's state shows that.
+  // The version with the later TCP state provides the timeout; with equal states, the longer timeout is kept. All closing states count as
+  // equal here: if each version has seen the FIN of one end, the connection is closed, so neither version's state is the true one.
   const lead =
     Math.min(stageOf(seen), TcpState.finWait) - Math.min(stageOf(flow), TcpState.finWait);
   let hasChanged = (attributes & status) !== 0 && addProgress(flow, seen);

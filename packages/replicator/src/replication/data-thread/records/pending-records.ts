@@ -13,25 +13,25 @@ import { type Merged, merge, phaseOf, type Version } from './merge.ts';
 import { Pending } from './pending.ts';
 import { RecordSet } from './record-set.ts';
 
-/** The most pending records. Beyond this number the oldest ones are dropped, and a resync has to find their flows. */
+/** The limit on the number of pending records. Beyond it the oldest records are dropped, and a resync has to find their flows. */
 export const pendingMax = 65_536;
 
 /**
- * The table of pending records, with at most one for each key. While a key has a record, the record decides its kernel entry, and the row
- * does not.
+ * The table of pending records, with at most one for each key. A record is a connection of which this node knows more than the log does
+ * (`pending.ts`). While a key has a record, its kernel entry normally follows the record, and not the committed flow.
  */
 export class PendingRecords {
   /** The records that have yet to be written to this kernel, and those that have yet to be sent to the other firewalls. */
   readonly unwritten = new RecordSet<Pending>();
   readonly unsent = new RecordSet<Pending>();
   /**
-   * Records that can wait to be sent together: the active node's closes and mark changes or, with steering, this firewall's closes. The
-   * first one after a quiet period is sent at once.
+   * Records that are not urgent, and are sent to the other firewalls in batches: the active node's closes and mark changes or, with
+   * steering, this firewall's closes. The first record after a quiet period is sent at once.
    */
   readonly gathered = new RecordSet<Pending>();
   /**
-   * The hash table. Each bucket has the first cell of its chain as the cell's number plus 1, or 0 if it is empty, and `#chained` has the
-   * following cells. Most keys have no record, and one read shows that.
+   * The hash table. Each record is stored in a numbered cell. A bucket has the number of its chain's first cell plus 1, or 0 if it is
+   * empty, and `#chained` links each cell to the next in the same way. Most keys have no record, and one read of the bucket shows that.
    */
   readonly #buckets: Int32Array;
   readonly #mask: number;
@@ -106,7 +106,7 @@ export class PendingRecords {
     return into;
   }
 
-  /** Packs the record as a `state` message has it. */
+  /** Packs the record for a `state` message to another firewall (`MessageKind.state`). */
   writeTo(writer: RecordWriter, { cell, generation, isLogged, revision }: Pending): void {
     assert(cell >= 0, 'a removed record is sent');
     writer.addPacked(this.#flows, cell, isLogged ? 0 - generation : generation, revision);

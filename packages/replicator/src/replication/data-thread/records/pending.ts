@@ -1,6 +1,8 @@
 /**
  * A pending record is a connection of which this node knows more than the log does. Its own kernel has reported a change, or another firewall
- * has sent one ahead of the commit. While a key has a record, the record decides the kernel's entry, and the row in the table does not.
+ * has sent one ahead of the commit. While a key has a record, the kernel's entry normally follows the record, and not the key's row, which is
+ * the committed flow in the replicated table. `isRecordNewer` in `planner/plan-row.ts` has the exceptions: for example, the row may restore an
+ * entry that the kernel lacks.
  *
  * Three states describe a record. They change independently of each other.
  *
@@ -20,13 +22,13 @@
  *     missing <──> present ──> deleted        A record from a packet starts as `present`, or as `partial` until its look-up.
  *
  * Invariants:
- * - A record is of one connection: its key and its generation never change. The tuple's next connection gets a new record.
+ * - A record is of one connection: its key and its `generation` never change. The tuple's next connection gets a new record.
  * - `phase` never goes back, so a late message cannot reopen a closed connection.
- * - A young record is not logged. The main thread has not got it yet, so no node can have proposed it.
- * - A removed record has no flow. Whoever keeps a record across an `await` checks `isRemoved`.
+ * - A young record is not logged. The main thread has not received the record yet, so no create for it can be in the log.
+ * - A removed record has no flow. Code that keeps a record across an `await` checks `isRemoved`.
  *
  * Example: fw1 is active, and its kernel reports a SYN-ACK. fw1 makes a record (young, unlogged, present) and sends it to fw2. There it starts
- * as (ahead, proposed, missing), and becomes `present` when the planner has created the entry. After 200 ms fw1 passes its record to the main
+ * as (ahead, proposed, missing), and becomes `present` when fw2 has created the kernel entry. After 200 ms fw1 passes its record to the main
  * thread (ahead), which proposes it. The commit makes both records (covered, logged), and both are removed. From then on the row decides.
  */
 import { TcpState } from '@raftwall/netlink/constants';
@@ -34,22 +36,22 @@ import { invariant } from '../../../base/invariant.ts';
 import { WriteResult } from '../messages/peer-message.ts';
 
 /**
- * - `young`: the record waits in `YoungConnections`, and takes the connection's events in place of the main thread.
- * - `ahead`: the log lacks some of the record. The node repeats it until the active node has it.
- * - `covered`: the log has all of the record, or the active node has refused it as obsolete. It only waits to be removed.
+ * - `young`: the record waits in `YoungConnections`, and the connection's events are merged into it instead of going to the main thread.
+ * - `ahead`: the log lacks some of the record. This node resends the record until the active node has received it.
+ * - `covered`: the log has all of the record, or the active node has refused it as obsolete. The record only waits to be removed.
  */
 type Stage = 'young' | 'ahead' | 'covered';
 
 /**
  * - `unlogged`: no commit has created the connection.
- * - `proposed`: the same, but the active node has sent this record, or the unlogged one that it has replaced. So a create may still be
- *   committed, even after an election.
+ * - `proposed`: as `unlogged`, but this record, or an unlogged earlier record of its key, came from the active node. So a create may still
+ *   be committed, even after an election.
  * - `logged`: the log has created the connection. Later operations on the key are of this connection too.
  */
 type LogState = 'unlogged' | 'proposed' | 'logged';
 
 /**
- * - `missing`: the kernel has no entry of this connection. It may have one of the tuple's earlier connection.
+ * - `missing`: the kernel has no entry of this connection. It may still have the entry of the tuple's earlier connection.
  * - `partial`: the kernel has the entry, but its events lacked attributes. A look-up is about to complete the record.
  * - `present`: the kernel has the entry.
  * - `deleted`: the connection has ended in this kernel, or the tuple's next one has begun. The writer must not create the entry again.
@@ -57,8 +59,8 @@ type LogState = 'unlogged' | 'proposed' | 'logged';
 type EntryState = 'missing' | 'partial' | 'present' | 'deleted';
 
 /**
- * Where a record of another firewall came from. That decides which entries it may displace.
- * - `active`: the active node, which has the last word about a tuple.
+ * Where a record of another firewall came from. The source decides which kernel entries the record may replace.
+ * - `active`: the active node, which decides when two flows want one tuple.
  * - `claim`: a firewall that holds the connection's first reply until this kernel has the flow.
  * - `peer`: any other firewall. A record from this kernel's own events has this value too.
  */
@@ -84,25 +86,25 @@ export class Pending {
   source: Source = 'peer';
   /** Whether packets have used the connection's entry in this kernel. */
   packets: 'elsewhere' | 'here' = 'elsewhere';
-  /** `closed`: the record has replaced one of a closed connection, whose close the kernel may still lack. */
+  /** `closed`: the key's previous record was of a closing connection, whose entry in this kernel may still be open. */
   predecessor: 'none' | 'closed' = 'none';
-  /** `backlog`: the record waits for the kernel writer, which ran out of time before it in an earlier turn. */
+  /** `backlog`: the kernel writer's time slice ended before this record was written, so the record waits for a later slice. */
   queue: 'current' | 'backlog' = 'current';
 
   /** The TCP state as `phaseOf` gives it; 0 for other protocols. */
   phase = 0;
-  /** Orders the changes of the mark and the labels. */
+  /** The time of the last change of the mark or the labels (`GenerationClock`). In a merge, the values with the higher revision win. */
   revision = 0;
-  /** The phase and the revision that the log has. They are kept here because a committed update has only the attributes that changed. */
+  /** The `phase` and the `revision` that the log has. They are kept here because a committed update has only the attributes that changed. */
   loggedPhase = 0;
   loggedRevision = -1;
   /** The last epoch in which this node, as the active node, has begun to log the connection; 0 if none. */
   openedIn = 0;
-  /** The last epoch whose active node has received the record in its present state. Each change of the record resets it to 0. */
+  /** The last epoch whose active node has received the record in its present state. Each change of the record resets this field to 0. */
   reportedIn = 0;
   /**
-   * The `WriteResult` of the record's last write to this kernel. For a reply that is held in the mode `sync`, it becomes `taken` when
-   * another firewall has written the record.
+   * The `WriteResult` of the record's last write to this kernel. If this firewall holds the flow's first reply (mode `sync`), the field
+   * becomes `taken` when another firewall has written the record to its kernel.
    */
   result: number = WriteResult.later;
   changedAtMs = 0;
@@ -140,7 +142,11 @@ export class Pending {
     return this.packets === 'here';
   }
 
-  /** Call it when the record has changed in a way that the log lacks. @param repeatMs the delay until it is sent to the active node again */
+  /**
+   * Call it when the record has changed in a way that the log lacks.
+   *
+   * @param repeatMs the delay until the record is sent to the active node again
+   */
   noteChange(nowMs: number, repeatMs: number): void {
     if (this.stage === 'covered') this.stage = 'ahead';
     this.reportedIn = 0;
@@ -148,7 +154,7 @@ export class Pending {
     this.dueMs = nowMs + repeatMs;
   }
 
-  /** Has the next `Reports.sweep` send the record to the active node again. */
+  /** Makes the next `Reports.sweep` send the record to the active node again. */
   reportAgain(): void {
     this.reportedIn = 0;
     this.dueMs = 0;

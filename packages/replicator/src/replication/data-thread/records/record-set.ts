@@ -1,9 +1,12 @@
-/** All that a `RecordSet` knows of a record: a small number that no other record has, or -1 once it is removed. */
+/** The only field of a record that a `RecordSet` uses: `cell`, a small number that no other record has, or -1 once the record is removed. */
 interface Numbered {
   readonly cell: number;
 }
 
-/** A set of pending records in the order of their insertion. A `Set` would allocate a new table whenever it fills or empties, which is in every round. */
+/**
+ * A set of pending records in the order of their insertion. A `Set` would allocate a new table whenever it fills or empties, and these sets
+ * do so for each batch of events.
+ */
 export class RecordSet<Record extends Numbered> {
   size = 0;
   /** The positions below `#end` are in use. A deleted record leaves a gap. */
@@ -18,7 +21,7 @@ export class RecordSet<Record extends Numbered> {
     return this.#records[this.#positions[cell]!] === record;
   }
 
-  /** Does nothing for a removed record. */
+  /** Does nothing for a record whose `cell` is -1. */
   add(record: Record): void {
     const { cell } = record;
     if (cell < 0 || this.has(record)) return;
@@ -29,7 +32,7 @@ export class RecordSet<Record extends Numbered> {
     this.size += 1;
   }
 
-  /** Call it before the record loses its cell. */
+  /** Call it before the record's `cell` is set to -1, because the record is found by that number. */
   delete(record: Record): void {
     if (!this.has(record)) return;
     this.#records[this.#positions[record.cell]!] = undefined;
