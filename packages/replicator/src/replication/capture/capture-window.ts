@@ -12,7 +12,10 @@ import { ExpectationCapture } from './expectation-capture.ts';
 import { Outbox } from './outbox.ts';
 import { PendingFlows, PendingKind } from './pending-flows.ts';
 
-/** An urgent window is proposed at once only below this many unapplied batches. A further batch would only wait for the disk. */
+/**
+ * A window for which a held packet waits is proposed at once only if fewer than this many batches are unapplied. A further batch would only
+ * wait for the disk.
+ */
 const urgentBatchesMax = 2;
 
 type Context = Pick<
@@ -29,8 +32,9 @@ type Context = Pick<
 >;
 
 /**
- * Gathers flow operations for a short time, the window, and proposes them to Raft as one batch, with one operation for each flow. With its
- * outbox, it also shows whether the table will have a flow once all pending operations are applied.
+ * Gathers flow operations for a short time, the window, and proposes them to Raft as one batch, with one operation for each flow. Proposed
+ * batches stay in the outbox until they are applied. So this class also knows whether the table will have a flow once all pending
+ * operations are applied.
  */
 export class CaptureWindow {
   /** The window's conntrack expectations. In the batch they follow the flows. */
@@ -40,17 +44,20 @@ export class CaptureWindow {
   readonly #context: Context;
   readonly #writer = new OperationWriter({ byteLengthMax: 32 * 1024 * 1024 });
   readonly #revoked = new OperationWriter();
-  /** The connections that have closed before their commit, and their generations. */
+  /**
+   * The connections that have closed before their commit, and their generations. A generation is a number that distinguishes connections
+   * with the same tuple.
+   */
   readonly #closed = new OperationWriter({ byteLengthMax: 32 * 1024 * 1024 });
   readonly #closedGenerations: number[] = [];
   #flows = new PendingFlows();
   #sinceMs = 0;
   #proposedAtMs = Number.NEGATIVE_INFINITY;
-  /** A held packet waits for the commit of this window. */
+  /** A packet is held, as a reply in the mode `sync` is, until this window is committed. */
   #isUrgent = false;
-  /** The window has a change that a session needs and that only the log brings to the standbys. It is due within `windowMsMax`. */
+  /** The window has a change that a session needs and that only the log brings to the standbys. The window is due within `windowMsMax`. */
   #isPrompt = false;
-  /** The window has a change that must not wait for the long `rareWindowMs`. It is due after `copiedWindowMs`. */
+  /** The window has a change that must not wait for the long `rareWindowMs`. The window is due after `copiedWindowMs`. */
   #isShort = false;
   readonly #alarm: Alarm;
 
@@ -59,7 +66,8 @@ export class CaptureWindow {
     this.#context = context;
     this.outbox = new Outbox(context, () => this.flush());
     this.#alarm = new Alarm(context.clock, () => this.flush());
-    // The expectations need their own probe: an event that fills the window proposes it while that event's probe is still in use.
+    // The expectations need their own probe. An event may fill the window, which is then proposed at once. Proposing checks the
+    // expectations' master flows while the event's probe is still in use.
     const probe = new FlowKeyProbe();
     this.expectations = new ExpectationCapture(context, (it) => this.isKnown(probe.set(it)));
   }
@@ -82,7 +90,7 @@ export class CaptureWindow {
     return this.#flows.live + this.outbox.pendingFlows;
   }
 
-  /** Forgets everything that is not applied. @param epoch that this node holds from now on, or 0 */
+  /** Forgets everything that is not applied. @param epoch the period in which this node is active from now on; 0 if it is not active */
   reset(epoch: number): void {
     this.#flows.clear();
     this.#clearLists();
@@ -111,7 +119,7 @@ export class CaptureWindow {
     this.put(probe, isReplaced ? PendingKind.replace : PendingKind.create, flow, generation);
   }
 
-  /** Takes over the attributes that `flow` carries and keeps what else is pending. */
+  /** Merges the attributes that `flow` carries into the flow's pending operation, and keeps that operation's other attributes. */
   merge(probe: FlowKeyProbe, flow: FlowFields): void {
     const cell = this.#flows.find(probe);
     if (cell < 0 || this.#flows.kind(cell) === PendingKind.cancelled)
@@ -124,7 +132,10 @@ export class CaptureWindow {
     }
   }
 
-  /** A connection that has closed before its commit needs no row. The batch only lists it, for standbys that have missed the close. */
+  /**
+   * A connection that has closed before its commit is not added to the table. The batch only lists it, for standbys that got the connection
+   * from the data thread and have missed its close.
+   */
   #listClosed(probe: FlowKeyProbe, flow: FlowFields, generation: number): void {
     if (this.#isEmpty) this.#sinceMs = this.#context.clock.nowMs();
     this.#closed.create(flow);
@@ -133,7 +144,11 @@ export class CaptureWindow {
     this.#checkLimits();
   }
 
-  /** Deletes the flow. @param isRevoked whether a program has deleted it. Then packets through another firewall must not bring it back. */
+  /**
+   * Deletes the flow.
+   *
+   * @param isRevoked whether a program has deleted the flow. Packets through another firewall must then not bring the flow back.
+   */
   end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
     if (isRevoked) this.#revoked.delete(flow);
     if (isRevoked) this.shorten();
@@ -179,8 +194,9 @@ export class CaptureWindow {
   }
 
   /**
-   * While commits are rare (every `rareWindowMs`), the data thread sends events every `rareGatherMs`. If its next message would arrive just
-   * after the window's end, the window is made due now. Otherwise those events would wait for both delays. Call `flush` afterwards.
+   * While commits are rare (every `rareWindowMs`), the data thread sends its events in one message every `rareGatherMs`. If its next
+   * message would arrive after the window's end, nothing is gained by waiting, so the window is made due now. Otherwise the events that
+   * have just arrived would wait twice: first in the data thread, and then here. Call `flush` afterwards.
    */
   advanceRareCommit(): void {
     const sinceMs = this.#context.clock.nowMs() - this.#proposedAtMs;

@@ -47,7 +47,10 @@ const { seenReply, assured, dying } = ConntrackStatus;
 const warnIntervalMs = 60_000;
 const sequenceAdjust = FlowAttribute.sequenceAdjustOriginal | FlowAttribute.sequenceAdjustReply;
 
-/** Turns the kernel's conntrack events into flow operations for the Raft log. It runs only on the active node. */
+/**
+ * Turns the kernel's conntrack events into flow operations for the Raft log. It runs only on the active node. Operations are gathered for a
+ * short time, the *window*, and proposed as one batch. A committed flow is a *row* of the replicated table.
+ */
 export class Capture {
   readonly admission: Admission;
   readonly #context: Context;
@@ -77,12 +80,14 @@ export class Capture {
     return Math.max(oldestUncommittedMs, this.#lookups.oldestMs, this.#delayed.overdueMs);
   }
 
-  /** Like `oldestUncommittedMs`, but without the planned wait of a long window. So a high value shows that the log hangs. */
+  /**
+   * Like `oldestUncommittedMs`, minus the time for which a long window delays changes on purpose. So a high value shows that the log hangs.
+   */
   get overdueMs(): number {
     return Math.max(this.window.overdueMs, this.#lookups.oldestMs, this.#delayed.overdueMs);
   }
 
-  /** Whether every change that was captured until then is applied. */
+  /** Whether every change that was captured until `atMs` is applied. */
   isCommittedUntil(atMs: number): boolean {
     const { uncommitted, oldestUncommittedMs } = this.window;
     return uncommitted === 0 || this.#context.clock.nowMs() - oldestUncommittedMs > atMs;
@@ -93,7 +98,10 @@ export class Capture {
     return this.window.pendingKind(this.#probe.set(flow)) !== 0;
   }
 
-  /** Starts capture in an epoch that the log has already given to this node (rule A2). Each epoch numbers its batches from 1. */
+  /**
+   * Starts capture. The log must already have made this node the active node for `epoch`, a numbered period (rule A2). Each epoch numbers
+   * its batches from 1.
+   */
   start(epoch: number): void {
     this.stop();
     this.#delayed.forgetNotes();
@@ -127,7 +135,7 @@ export class Capture {
     const { lostAddresses } = this.destroys;
     if (hasVip) lostAddresses.addVip();
     for (const address of addresses) lostAddresses.add(address);
-    // Another node may be about to become active, and the log then refuses this node's batches.
+    // Pending operations are proposed now. Another node may be about to become active, and the log then refuses this node's batches.
     this.flush();
   }
 
@@ -145,21 +153,26 @@ export class Capture {
     }
   }
 
-  /** A new flow's reply has passed without being held. In the mode `sync` the flow counts as unprotected, even while capture is stopped. */
+  /**
+   * A new flow's reply has passed without being held. In the mode `sync`, a reply should be held until its flow is replicated, so the flow
+   * is counted as unprotected, even while capture is stopped.
+   */
   noteUnheld(flow: FlowFields): void {
     if (flow.status & seenReply) this.#syncOf(flow)?.onReplied(flow);
   }
 
   /**
-   * Logs a new connection, which comes from the data thread with all its attributes. Its generation distinguishes it from other connections
-   * with the same tuple. In the mode `sync` it is committed soon, because all firewalls may lose power at once.
+   * Logs a new connection, which comes from the data thread with all its attributes. `generation` is a number that distinguishes it from
+   * other connections with the same tuple. A connection in the mode `sync` is committed soon, because only the log keeps it if all
+   * firewalls lose power at once.
    */
   open(flow: FlowFields, generation: number): void {
     const probe = this.#probe.set(flow);
     this.destroys.onReuse(probe);
     this.#lookups.forget(probe);
     if (this.admission.isSync(flow)) this.window.shorten();
-    // An existing row is overwritten without a delete. It may be of this same connection, and a delete would remove entries that are in use.
+    // An existing row is overwritten without a delete. The row may be of this same connection, and a delete would then remove kernel
+    // entries that are in use.
     if (this.window.isKnown(probe)) this.window.create(probe, flow, generation);
     else this.#create(probe, flow, generation);
   }
@@ -172,7 +185,7 @@ export class Capture {
     else this.#lookups.add(probe, flow);
   }
 
-  /** An operator has set the mark in this kernel. That does not end the delay of a young flow. */
+  /** Logs a mark that an operator has set in this kernel. A flow in the mode `delayed` that is too young to be replicated keeps waiting. */
   marked(flow: FlowFields): void {
     if (this.running && !this.#delayed.isWaiting(this.#probe.set(flow))) this.adopt(flow);
   }
@@ -188,7 +201,7 @@ export class Capture {
     }
   }
 
-  /** Call it after a batch of events. It starts the waiting look-ups, and proposes the window if that is due. */
+  /** Starts the waiting look-ups, and proposes the window if it is due. Call this after a batch of events. */
   flushEvents(): void {
     if (this.running) void this.#lookups.run(this.#onLookedUp, () => this.flushEvents());
     this.window.flush();
@@ -223,8 +236,8 @@ export class Capture {
       return true;
     }
     if (!this.isDue(flow)) return false;
-    // In the mode `sync`, a replied flow without a row may have been unprotected. But if capture has missed no events (no gap), a flow that
-    // is not ASSURED yet is so new that its reply is about to be held.
+    // In the mode `sync`, a flow that has a reply and no row may be unprotected: its reply may have passed before it was replicated. But if
+    // capture has missed no events (no gap), a flow that is not ASSURED yet is merely new, and its reply is about to be held.
     const replied = this.#context.hasGap() ? seenReply : assured;
     if (flow.status & replied) this.#syncOf(flow)?.onDumped(flow);
     const hasCapacity = !this.isFull;
@@ -232,7 +245,10 @@ export class Capture {
     return hasCapacity;
   }
 
-  /** Whether an admitted flow should be in the table by now. A flow in the mode `delayed` whose age is unknown counts as due. */
+  /**
+   * Whether a flow that qualifies for replication (see `Admission`) should be in the table by now. A flow in the mode `delayed` whose age
+   * is unknown counts as due.
+   */
   isDue(flow: FlowFields): boolean {
     if (this.admission.rules.of(flow).mode !== 'delayed') return true;
     return !isClosedTcp(flow) && !this.#delayed.isWaiting(this.#probe.set(flow));
@@ -273,13 +289,17 @@ export class Capture {
     return true;
   }
 
-  /** A NEW event for a known tuple is another connection. So the old row is deleted, and none of its attributes is kept. */
+  /**
+   * If a NEW event has the tuple of a known flow, it is of another connection. So the old row is deleted, and none of its attributes is
+   * kept.
+   */
   #onNew(probe: FlowKeyProbe, flow: FlowFields): void {
     this.destroys.onReuse(probe);
     this.#syncOf(flow)?.onNew(flow);
     if (this.window.isKnown(probe)) {
       this.window.end(probe, flow);
-      // The deleted row may be of this same flow, if a resync logged it before this event was handled. The look-up then logs it again.
+      // The deleted row may be of this same flow, if a resync logged it before this event was handled. The look-up then logs the flow
+      // again.
       if (flow.protocol !== Protocol.tcp) this.#lookups.add(probe, flow);
     }
     if (this.#isAdmitted(probe, flow) && !this.#isDeferred(probe, flow)) this.#create(probe, flow);
@@ -330,8 +350,8 @@ export class Capture {
     if (!isKnown && isClosedTcp(flow)) return;
     this.#lookups.forget(probe);
     if (isKnown) this.destroys.handle(probe, flow, portId);
-    // The flow has no row. This may be the late DESTROY of the tuple's earlier connection, so a look-up checks for a newer one. A flow in
-    // the mode `delayed` is looked up anyway when it is due.
+    // The flow has no row. This may be the late DESTROY of the tuple's earlier connection, so a look-up checks whether the kernel has a
+    // newer connection. A flow in the mode `delayed` is looked up anyway when it is due.
     else if (
       this.admission.rules.of(flow).mode !== 'delayed' &&
       this.admission.isAdmitted(flow) &&
@@ -343,7 +363,8 @@ export class Capture {
   #create(probe: FlowKeyProbe, flow: FlowFields, generation = 0): void {
     if (this.isFull) this.#refuse();
     else this.window.create(probe, flow, generation);
-    // The data thread has not sent a flow without a generation to the standbys, so only the commit brings it there.
+    // The data thread sends only flows with a generation directly to the standbys. Any other flow reaches them through the log alone, so
+    // its commit must not wait.
     if (generation === 0) this.window.expedite();
   }
 
@@ -370,8 +391,8 @@ export class Capture {
 
   /**
    * Looks up the master flow of a new expectation. The helper may have rewritten a packet, and the kernel sends no event for the resulting
-   * sequence adjustment. The look-up also admits a master that has no row yet: it may be unreplied, or its NEW event may be still to come,
-   * because the helper runs before that event.
+   * sequence adjustment. If the master flow has no row yet, the look-up also logs it. Such a flow may be unreplied, or its NEW event may be
+   * still to come, because the helper runs before that event.
    */
   #lookUpMaster(master: FlowKeyFields): void {
     const flow = new FlowRecord();

@@ -15,7 +15,7 @@ interface Line {
 
 const Note = { waiting: 1, closed: 2, due: 3 } as const;
 const flowsRemembered = 1 << 19;
-/** For each delay: about 1,600,000 IPv4 flows. A flow beyond that is replicated at once. */
+/** Limits the queue of each delay to about 1,600,000 IPv4 flows. A flow that does not fit is replicated at once. */
 const lineBytesMax = 32 * 1024 * 1024;
 /** A flow may be released late by this fraction of its delay, so that many flows share one run. */
 const tolerance = 0.02;
@@ -24,7 +24,10 @@ const pageFlows = 500;
 
 type Context = Pick<GroupContext, 'clock' | 'dataThread' | 'dispatch'>;
 
-/** Flows in mode `delayed` that are too young to be replicated. One that closes in time costs no look-up and no log entry. */
+/**
+ * Flows in mode `delayed` that are too young to be replicated. A flow that closes before its delay is over costs no look-up and no log
+ * entry.
+ */
 export class DelayedFlows {
   readonly #context: Context;
   readonly #outbox: Outbox;
@@ -33,7 +36,10 @@ export class DelayedFlows {
   readonly #notes = new KeyMemory(flowsRemembered);
   readonly #probe = new FlowKeyProbe();
   readonly #alarm: Alarm;
-  /** The due time of the flows that the data thread is opening now; infinite if there are none. */
+  /**
+   * Flows whose delay is over go to the data thread, which looks them up and replicates them. This is the due time of the flows that it is
+   * handling now; infinite if there are none.
+   */
   #releasedDueMs = Number.POSITIVE_INFINITY;
 
   constructor(context: Context, outbox: Outbox) {
@@ -54,7 +60,11 @@ export class DelayedFlows {
     return this.#lines.size > 0 && this.#notes.recall(probe) === Note.waiting;
   }
 
-  /** Handles an event of a flow that is not replicated yet, and starts its delay if need be. @returns whether it stays unreplicated for now */
+  /**
+   * Handles an event of a flow that is not replicated yet, and starts the flow's delay if need be.
+   *
+   * @returns whether the flow stays unreplicated for now
+   */
   defer(probe: FlowKeyProbe, flow: FlowFields, afterMs: number): boolean {
     if (isClosedTcp(flow)) {
       this.close(probe);

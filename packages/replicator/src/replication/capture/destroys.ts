@@ -14,13 +14,16 @@ export interface DestroysContext extends Pick<GroupContext, 'clock' | 'options' 
   readonly applier: Applier;
   readonly window: CaptureWindow;
   readonly foreignDeletes: ForeignDeletes;
-  /** The kernel may have destroyed a flow because its address was removed, and no row can keep the flag `needsRestore` for it. */
+  /**
+   * Called if the kernel may have destroyed a flow because its NAT address was removed, and the flow has no lasting row (committed flow in
+   * the table) to carry the flag `needsRestore`. The rows' flags then no longer show which flows the kernel lacks.
+   */
   readonly onUnnotedLoss: () => void;
 }
 
 /**
- * A lost address is remembered for this many times `destroyHoldMs`, which is at least three VRRP adverts. If the loss causes a failover,
- * that has happened by then.
+ * A lost address is remembered for this many times `destroyHoldMs`, and `destroyHoldMs` covers at least three VRRP adverts. If the loss
+ * causes a failover, the failover has happened by then.
  */
 const stayedDeferrals = 10;
 /** How long the kernel may take to destroy the flows of a removed address. It walks its whole table in a background job. */
@@ -51,7 +54,7 @@ export class Destroys {
     this.#deferred.waitMs = destroyHoldMs;
   }
 
-  /** Whether the delete of the row with this key has to wait. */
+  /** Whether the row with this key must not be deleted yet, because its flow uses an address that this firewall has just lost. */
   isDelayed(probe: FlowKeyProbe): boolean {
     const { table } = this.#context;
     const slot = table.findProbe(probe);
@@ -66,8 +69,8 @@ export class Destroys {
   }
 
   /**
-   * Whether this DESTROY may come from the loss of a VIP that has since returned. The kernel may still be destroying that VIP's masqueraded
-   * flows, although they go on.
+   * Whether this DESTROY may come from the loss of a VIP that has since returned. The kernel may still be destroying the entries that were
+   * masqueraded to that VIP, although their connections go on.
    */
   isOfReturnedVip(entry: FlowFields, portId: number): boolean {
     if (!this.#isVipBack || (entry.status & ConntrackStatus.sourceNat) === 0) return false;
@@ -82,7 +85,7 @@ export class Destroys {
     this.#deferred.clear();
   }
 
-  /** @param portId of the program that has deleted the flow; 0 for the kernel */
+  /** @param portId the netlink port id of the program that has deleted the flow; 0 for the kernel */
   handle(probe: FlowKeyProbe, flow: FlowFields, portId: number): void {
     if (portId !== 0 && this.#isRestored(probe, flow, portId)) return;
     if (isSuspectDestroy(flow, portId)) this.#defer(probe, flow);
@@ -97,22 +100,30 @@ export class Destroys {
   end(probe: FlowKeyProbe, flow: FlowFields, isRevoked = false): void {
     const { table, window } = this.#context;
     const slot = table.findProbe(probe);
-    // This node may lose its epoch before the delete is committed. The flag then keeps the flow from being restored.
+    // This node may stop being the active node before the delete is committed. The row's flag `destroyedHere` then keeps the flow from
+    // being restored.
     if (slot >= 0) noteDeleteDue(table, slot);
     window.end(probe, flow, isRevoked);
   }
 
-  /** Defers the delete until it is clear that the kernel has not destroyed the flow because an address was removed. */
+  /**
+   * The kernel may have destroyed the flow only because its NAT address was removed. So the delete waits for `destroyHoldMs`, and is
+   * dropped if the flow turns out to use a lost address.
+   */
   #defer(probe: FlowKeyProbe, flow: FlowFields): void {
     const { table, window, onUnnotedLoss } = this.#context;
     const slot = table.findProbe(probe);
     if (slot >= 0) noteSuspectDestroy(table, slot);
-    // A pending operation may replace the row, and its flags with it.
+    // The flag `needsRestore` cannot be kept without a row. It may also get lost if a pending operation replaces the row.
     if (slot < 0 || window.pendingKind(probe)) onUnnotedLoss();
     if (!this.lostAddresses.areUsedBy(flow)) this.#deferred.add(probe.text(), copyOfFlow(flow));
   }
 
-  /** Another program has deleted the flow. That is replicated, unless `foreignDeletes` is `restore`. @returns whether the flow is restored */
+  /**
+   * Another program has deleted the flow. The delete is replicated, unless `foreignDeletes` is `restore`.
+   *
+   * @returns whether the flow is restored
+   */
   #isRestored(probe: FlowKeyProbe, flow: FlowFields, portId: number): boolean {
     const { table, window, foreignDeletes, applier } = this.#context;
     const slot = table.findProbe(probe);

@@ -16,8 +16,8 @@ interface Pending {
 type Context = Pick<GroupContext, 'counters' | 'options'>;
 
 /**
- * Keeps the changes of the active node's conntrack expectations until the next batch, in which they follow the flows. An expectation whose
- * master flow is not replicated yet waits here until that flow is, or until the expectation is gone.
+ * Keeps the changes of the active node's conntrack expectations until the next batch, where they are written after the flows. An
+ * expectation whose master flow is not replicated yet waits here until that flow is replicated, or until the expectation is gone.
  */
 export class ExpectationCapture {
   readonly #context: Context;
@@ -84,8 +84,8 @@ export class ExpectationCapture {
   }
 
   /**
-   * Moves the ready changes into the batch. An expectation whose master flow was deleted meanwhile is skipped, because it goes with that
-   * flow.
+   * Moves the ready changes into the batch. An expectation whose master flow was deleted meanwhile is skipped, because the delete of a flow
+   * also deletes its expectations.
    */
   writeTo(writer: OperationWriter): void {
     for (const { record, isGone } of this.#ready.values()) {

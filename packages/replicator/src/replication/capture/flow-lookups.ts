@@ -10,7 +10,7 @@ type Context = Pick<GroupContext, 'clock' | 'counters' | 'dispatch' | 'kernel' |
  */
 export class FlowLookups {
   readonly #context: Context;
-  /** Oldest first. */
+  /** The flows that wait for their look-up, oldest first. */
   readonly #waiting = new Map<string, { readonly flow: FlowFields; readonly sinceMs: number }>();
   #isRunning = false;
 

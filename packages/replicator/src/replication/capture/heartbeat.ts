@@ -8,7 +8,7 @@ const retryMs = 100;
 
 /** What a heartbeat reports. */
 export interface HeartbeatSource {
-  /** 0 while the node does not capture. */
+  /** The epoch, the numbered period in which this node is the active node. 0 while it is not. */
   readonly epoch: number;
   /** The kernel may have flows that capture has missed. */
   readonly hasGap: boolean;
@@ -31,8 +31,8 @@ interface Context
 }
 
 /**
- * Proposes the active node's heartbeats. A heartbeat is a log entry that shows that the node runs, and whether the log has all flows of its
- * kernel. A standby needs that report to become ready.
+ * Proposes the active node's heartbeats. A heartbeat is a log entry. It shows that the node runs, and reports whether the log has all flows
+ * of the node's kernel. A standby needs that report to become ready.
  */
 export class Heartbeat {
   readonly #context: Context;
@@ -42,9 +42,12 @@ export class Heartbeat {
   #dueAtMs = 0;
   /** The due heartbeat waits until the flows that were captured before this moment are committed. */
   #asOf: Moment | null = null;
-  /** The newest log entry that asked for a heartbeat. It can be above `appliedIndex()`, which advances only after a run of entries. */
+  /**
+   * The index of the newest log entry that made a member wait for a heartbeat (see `hurry`). It can be above `appliedIndex()`, which
+   * advances only after several entries have been applied together.
+   */
   #askedIndex = 0;
-  /** Capture has handled every kernel event from before the log entry with this index was applied. */
+  /** A log index. Capture has handled every kernel event that happened before this node applied the entry at that index. */
   #readIndex = 0;
   #isReading = false;
   #proposing = 0;
@@ -116,7 +119,7 @@ export class Heartbeat {
     this.#alarm.stop();
   }
 
-  /** The data thread gathers events, so capture may not know the newest flows yet. */
+  /** Waits until capture has the kernel's events up to now. The data thread passes events on in groups, so the newest may still be there. */
   async #readEvents(): Promise<void> {
     if (this.#isReading) return;
     const { clock, kernel, capture, appliedIndex } = this.#context;
@@ -138,7 +141,10 @@ export class Heartbeat {
     return isCommitted ? CaptureState.complete : CaptureState.unknown;
   }
 
-  /** A node whose storage has failed (`isGuest`) answers no Raft message. Only frequent heartbeats keep the leader from releasing its epoch. */
+  /**
+   * The time between two heartbeats. A node whose storage has failed (`isGuest`) answers no Raft message. It sends heartbeats more often,
+   * because the leader would otherwise take it for dead and end its time as the active node.
+   */
   get #intervalMs(): number {
     const { aliveIntervalMs, holderLostMs } = this.#context.options.activity;
     return this.#context.consensus.isGuest ? holderLostMs / 3 : aliveIntervalMs;

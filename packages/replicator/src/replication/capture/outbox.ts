@@ -14,7 +14,7 @@ interface Batch {
   /** Until the batch is applied, the table does not know these flows. */
   readonly flows: PendingFlows;
   readonly madeAtMs: number;
-  /** `again`: the batch has to be resent. A change of leader has dropped it, or it reached the log before an earlier batch. */
+  /** `again`: the batch has to be resent. A change of leader has dropped it, or it has overtaken an earlier batch and was refused. */
   state: 'queued' | 'sent' | 'again';
 }
 
@@ -23,9 +23,12 @@ type Context = Pick<
   'clock' | 'consensus' | 'counters' | 'dispatch' | 'group' | 'options'
 >;
 
-/** The batches of this node's epoch that are not applied yet. They are numbered, and each is sent until this node applies it. */
+/**
+ * The batches of flow operations that this node has made as the active node, and that are not applied yet. They are numbered, and each is
+ * resent until this node applies it from the log.
+ */
 export class Outbox {
-  /** The epoch in which this node writes; 0 while it has none. */
+  /** The epoch, the numbered period in which this node is the active node. 0 while it is not. */
   epoch = 0;
   batches: Batch[] = [];
   lastProposed = 0;
@@ -62,7 +65,10 @@ export class Outbox {
     for (const wake of this.#waiters.splice(0)) wake();
   }
 
-  /** The epoch is no longer this node's, or too much is uncommitted. The role then activates again. */
+  /**
+   * Gives up all batches, because the epoch has ended or too many flows are uncommitted. If the node is still MASTER, it then requests a
+   * new epoch.
+   */
   loseSequence(): void {
     this.reset(0);
     this.#context.counters.captureRestarts += 1;
@@ -79,7 +85,7 @@ export class Outbox {
     this.#sendEach('queued', options.capture.batchesInFlightMax);
   }
 
-  /** An empty set of pending flows, reused from an applied batch where there is one. */
+  /** An empty set of pending flows. The set of an applied batch is reused if possible. */
   takeSpare(): PendingFlows {
     return this.#spare.pop() ?? new PendingFlows();
   }
@@ -92,7 +98,7 @@ export class Outbox {
     return kind;
   }
 
-  /** This node has applied everything before `nextSequence`. */
+  /** This node has applied every batch with a number below `nextSequence`. */
   acknowledge(nextSequence: number): void {
     if (this.epoch === 0) return;
     while (this.batches.length > 0 && this.batches[0]!.sequence < nextSequence) {
@@ -107,7 +113,7 @@ export class Outbox {
     for (const wake of this.#waiters.splice(0)) wake();
   }
 
-  /** Sends all waiting batches at once, even beyond `batchesInFlightMax`. It is for the last batches of an epoch. */
+  /** Sends all waiting batches at once, even beyond `batchesInFlightMax`. Use this for the last batches of an epoch. */
   sendAll(): void {
     this.#sendEach('again');
     this.#sendEach('queued');
@@ -124,7 +130,7 @@ export class Outbox {
     else if (batch.state === 'again' && consensus.status().leader === null) this.#sendLater(batch);
     else {
       batch.state = 'sent';
-      // A rejected proposal may be in the log all the same. Its repetition is then a duplicate.
+      // A rejected proposal is resent. If it has reached the log all the same, the second one is ignored as a duplicate.
       const proposed = consensus.propose(batch.command).catch(() => refused('gap'));
       void proposed.then((outcome) => this.#onOutcome(batch, outcome));
     }
@@ -133,7 +139,8 @@ export class Outbox {
   #onOutcome(batch: Batch, outcome: Outcome): void {
     if (outcome.kind === 'accepted' || !this.batches.includes(batch)) return;
     if (outcome.kind === 'refused' && outcome.reason === 'gap') this.#sendLater(batch);
-    // The epoch is over. Or the log reports a duplicate that this node never applied, so another run of capture has used the batch's number.
+    // Either the epoch is over, or the batch was taken for a duplicate although this node never applied it. In the second case, another run
+    // of capture has used the batch's number.
     else this.loseSequence();
   }
 
@@ -144,8 +151,8 @@ export class Outbox {
   }
 
   /**
-   * Sends the batches of a node whose storage has failed. It applies no entries, so a batch counts as done when the leader has appended it.
-   * Batches go one by one, because this node would not learn that one had overtaken another and was refused.
+   * Sends the batches of a node whose storage has failed. Such a node applies no log entries, so a batch counts as done when the leader has
+   * appended it. Batches go one by one, because the node would not learn that a batch was refused for overtaking an earlier one.
    */
   async #submitInTurn(): Promise<void> {
     if (this.#isSubmitting) return;

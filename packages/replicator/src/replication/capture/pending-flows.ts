@@ -35,15 +35,19 @@ const operationOf: Readonly<Record<number, OperationKind>> = {
 const unpacked = new FlowRecord();
 
 /**
- * Flows of one capture window, coalesced: one cell per flow, in the order in which they first changed. Cells are passed on
- * from window to window, so that a window makes no garbage.
+ * The pending operations of one capture window, the short time in which changes are gathered for one batch. Each flow has one *cell*, which
+ * stores its operation, and the cells are in the order in which the flows first changed. The cells' storage is reused by the next window,
+ * so a window makes no garbage.
  */
 export class PendingFlows {
   #cells = new OperationCells();
   #kinds = new Uint8Array(64);
   /** The `FlowAttribute` bits that each cell's operation carries. */
   #attributes = new Uint16Array(64);
-  /** The generation of the connection that each cell creates. 0 if the cell creates none, or the other firewalls do not have it yet. */
+  /**
+   * For each cell that creates a connection, its generation: a number that distinguishes connections with the same tuple. 0 if the cell
+   * creates no connection, or the connection has not been sent directly to the other firewalls.
+   */
   #generations = new Float64Array(64);
   #keys = new Uint32Array(64 * PROBE_WORDS_MAX);
   /** Open addressing: cell number + 1, 0 for a free place; at most half full. */
@@ -56,7 +60,7 @@ export class PendingFlows {
     return this.#size;
   }
 
-  /** Flows that would be written. */
+  /** The number of flows whose operation is not cancelled. */
   get live(): number {
     return this.#live;
   }
@@ -89,7 +93,10 @@ export class PendingFlows {
     return cell;
   }
 
-  /** Takes over the attributes that `flow` carries and keeps the others. Most events carry all earlier attributes, and need no unpacking. */
+  /**
+   * Merges the attributes that `flow` carries into the cell, and keeps the cell's other attributes. Most events carry every attribute that
+   * the cell has, so the cell is just overwritten, without being unpacked.
+   */
   merge(cell: number, probe: FlowKeyProbe, flow: FlowFields): void {
     const kind = this.#kinds[cell] === PendingKind.touch ? PendingKind.update : this.#kinds[cell]!;
     const isWhole = (this.#attributes[cell]! & ~flow.attributes) === 0;
@@ -100,7 +107,7 @@ export class PendingFlows {
     this.#fill(cell, kind, probe, isWhole ? flow : unpacked);
   }
 
-  /** The flow is valid until the next `read`, `merge` or `writeTo`. */
+  /** Returns the cell's flow in a shared object, which is valid until the next `read`, `merge` or `writeTo`. */
   read(cell: number): FlowFields {
     this.#cells.read(cell, unpacked);
     return unpacked;
@@ -118,8 +125,9 @@ export class PendingFlows {
   }
 
   /**
-   * Deletes a connection whose create is still in this cell. The other firewalls already have it as a pending record, and keep that until
-   * the log has its generation. So the batch gets both the create and the delete.
+   * Deletes a connection whose create is still in this cell. The other firewalls have already received the connection directly, and
+   * remember it as uncommitted until a create with its generation is in the log. So the create is not cancelled: the batch gets both the
+   * create and the delete.
    *
    * @returns false if the cell has no generation, and is unchanged
    */
@@ -129,7 +137,11 @@ export class PendingFlows {
     return true;
   }
 
-  /** Writes every live flow as operations, in order. @returns the generations of the creates, and then `more` */
+  /**
+   * Writes the operations of all cells that are not cancelled, in order.
+   *
+   * @returns the generations of the creates, followed by those in `more`
+   */
   writeTo(writer: OperationWriter, more: readonly number[] = []): Uint8Array {
     const generations = new Float64Array(this.#size + more.length);
     let creates = 0;
@@ -147,7 +159,10 @@ export class PendingFlows {
     return new Uint8Array(generations.buffer, 0, 8 * (creates + more.length));
   }
 
-  /** Takes over the cell storage of a window that has been written into a batch. That window is only asked for keys and kinds from now on. */
+  /**
+   * Takes over the cell storage of a window that has been written into a batch. From now on, only the keys and kinds of `written` may be
+   * read.
+   */
   takeCells(written: PendingFlows): void {
     [this.#cells, written.#cells] = [written.#cells, this.#cells];
   }

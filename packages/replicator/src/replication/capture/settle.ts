@@ -6,7 +6,7 @@ interface Context extends Pick<GroupContext, 'clock' | 'kernel'> {
   readonly capture: Capture;
 }
 
-/** Resolves with whether everything that happened in this kernel before the call is in the log, within about `timeoutMs`. */
+/** Waits for about `timeoutMs` until the log has everything that happened in this kernel before the call. Resolves with whether it has. */
 export async function settle(
   { capture, kernel, clock }: Context,
   timeoutMs: number,
@@ -20,7 +20,8 @@ export async function settle(
   await Promise.race([caughtUp, pause(clock, timeoutMs)]);
   const sinceMs = clock.nowMs();
   const isSettled = (): boolean => {
-    // Flush at every poll. A batch that waits for a slow disk must not delay the next one, or another node's activation may come first.
+    // Flush at every poll, even if an earlier batch still waits for a slow disk. Otherwise another node may become active first, and the
+    // log would refuse the remaining changes.
     capture.flushAll();
     return capture.oldestUncommittedMs < clock.nowMs() - sinceMs;
   };

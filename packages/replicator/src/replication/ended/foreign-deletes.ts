@@ -21,10 +21,13 @@ interface Deletes {
 const reportAfterMs = 1_000;
 const programsMax = 64;
 
-/** Reports which program has deleted flows. A flush arrives as one DESTROY for each flow, so it reports once a second. */
+/**
+ * Reports which program has deleted flows. A flush arrives as one DESTROY for each flow, so each program's deletes are gathered for a
+ * second and reported together.
+ */
 export class ForeignDeletes {
   readonly #context: Context;
-  /** By port id. */
+  /** The deletes that are not reported yet, by the netlink port id of the program that made them. */
   readonly #programs = new Map<number, Deletes>();
 
   constructor(context: Context) {

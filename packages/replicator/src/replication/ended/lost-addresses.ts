@@ -38,7 +38,10 @@ export class LostAddresses {
     this.#addresses.add(formatAddress(family, bytes), null);
   }
 
-  /** Every flow of a group uses its VIPs, at least as its gateway. Any other address is used only by the flows with NAT to it. */
+  /**
+   * Whether the flow uses a lost address. Every flow of a traffic group uses the group's VIPs, at least as a gateway. Any other address is
+   * used only by the flows with NAT to that address.
+   */
   areUsedBy({ family, originalDestination, replyDestination }: FlowFields): boolean {
     if (this.hasVip) return true;
     if (this.#addresses.size === 0) return false;

@@ -5,7 +5,7 @@ import type { NodeContext } from '../../cluster/log/node-context.ts';
 import type { Domain } from '../flows/domain.ts';
 import type { RevokedKeys } from './revoked-keys.ts';
 
-/** What the hand-over and the expiry of revoked keys need of their traffic group. */
+/** What `RevokedHandOver` and `RevokedExpiry` need of their traffic group. */
 export interface RevokedContext
   extends Pick<
     NodeContext,
@@ -23,7 +23,7 @@ export interface RevokedContext
     isPending(flow: FlowFields): boolean;
     deleted(flow: FlowFields): void;
   };
-  /** Resolves with whether this kernel's events up to now are in the log. */
+  /** Waits until this kernel's events up to now are in the log. Resolves with false after `timeoutMs`. */
   readonly commitCaptured: (timeoutMs: number) => Promise<boolean>;
   readonly hasGap: () => boolean;
   readonly isReady: () => boolean;

@@ -2,8 +2,9 @@ import { isWitness } from '../../cluster/log/cluster-state.ts';
 import type { RevokedContext } from './revoked-context.ts';
 
 /**
- * How long a revoked key is kept once all firewalls are in sync. Until then a standby may still offer the deleted flow: it repeats a
- * pending record for up to a minute, and its next resync reports the entry.
+ * How long a revoked key, the key of a connection that a program has deleted, is kept once all firewalls are in sync. During this time a
+ * standby may still report the deleted flow to the active node: the standby resends an uncommitted flow for up to a minute, and its next
+ * resync reports the kernel entry.
  */
 const keptMs = 120_000;
 

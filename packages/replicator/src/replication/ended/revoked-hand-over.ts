@@ -8,12 +8,18 @@ import { copyOfFlow, packFlows, unpackFlows } from '../flows/packed-flows.ts';
 
 import type { RevokedContext } from './revoked-context.ts';
 
-/** Asks the active node to delete these rows. At the log index, each row was still that of the deleted connection. */
+/**
+ * Asks the active node to delete these rows (committed flows of the table). At the log index `index`, each row was still that of the
+ * deleted connection, and not of a later one with the same tuple.
+ */
 type Request = [index: number, rows: Uint8Array];
 
-/** The longest wait for readiness. It is limited because a drained standby, for example, never becomes ready. */
+/** How long this standby waits to become ready before it sends the request anyway. A drained standby, for example, never becomes ready. */
 const readyMs = 10_000;
-/** Time for the active node to commit its pending flows, which may include new connections with the same tuples. */
+/**
+ * A further pause before the request, in which the active node can commit its pending flows. They may include new connections with the
+ * tuples of the deleted ones.
+ */
 const recordsMs = 2_000;
 const commitMs = 3_000;
 const retryMs = 1_000;
@@ -23,8 +29,8 @@ const pageRows = 250;
 const sliceMs = 2;
 
 /**
- * A firewall has deleted connections without a quorum, and another node is active now. Their rows are still in the table,
- * so this node asks the active one to delete them. Then it forgets its revoked keys.
+ * Connections were deleted on this firewall while it was MASTER without a quorum, and another node is active now. Their rows are still in
+ * the table, so this node asks the active node to delete them. Then this node forgets the keys of those connections (`RevokedKeys`).
  */
 export class RevokedHandOver {
   readonly #context: RevokedContext;
@@ -123,7 +129,8 @@ export class RevokedHandOver {
   }
 
   /**
-   * Serves a request on the active node. A row that has changed since the request's index may be of the tuple's next connection, and stays.
+   * Serves a request on the active node. A row that has changed since the request's index may be of the tuple's next connection, so it is
+   * not deleted.
    *
    * @returns whether all the requested rows are gone
    */

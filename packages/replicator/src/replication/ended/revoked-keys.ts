@@ -16,22 +16,29 @@ export interface RevokedKeysContext
   readonly onRevoked: (flow: FlowFields) => void;
 }
 
-/** What is known of a delete, to tell the deleted connection from the tuple's next one. */
+/** What is known of a delete, to distinguish the deleted connection from a later one with the same tuple. */
 interface Delete {
   readonly atMs: number;
-  /** The applied index at that time, and the generation of the key's row, or 0. */
+  /**
+   * `index`: the applied log index at the time of the delete. `generation`: the number that distinguishes the deleted connection from
+   * others with its tuple. It comes from the connection's row (its committed flow in the table), and is 0 if unknown.
+   */
   readonly index: number;
   readonly generation: number;
-  /** The key was loaded from disk. The daemon may have exited before it could store that the tuple is in use again. */
+  /** The key was loaded from disk. It may be outdated: a new connection may have taken the tuple just before the daemon exited. */
   readonly isLoaded: boolean;
 }
 
-/** Beyond this number, the oldest keys are dropped. `Tenure` still keeps their rows from being written to this kernel again. */
+/**
+ * Beyond this number, the oldest keys are dropped. Their rows are still not written to this kernel again, because `Tenure` records that the
+ * kernel has had them.
+ */
 const keysMax = 131_072;
 
 /**
- * The keys of the connections that a program or an operator has deleted on this MASTER. They are kept until every firewall has deleted its
- * copy. Only packets through this kernel may bring such a key back: a row, another firewall or a restore must not.
+ * The *revoked* keys: those of the connections that a program or an operator has deleted on this MASTER. A key is kept until every firewall
+ * has deleted its entry of the connection. Only packets through this kernel may bring such a connection back: a row, another firewall or a
+ * restore must not.
  */
 export class RevokedKeys {
   /** Gets each change that has to reach the disk. */
@@ -64,8 +71,8 @@ export class RevokedKeys {
   }
 
   /**
-   * Whether the row is of a deleted connection. While another node is active, a revoked key's row may be the tuple's next connection
-   * instead.
+   * Whether the row is of a deleted connection. A revoked key alone does not prove that: while another node is active, it may commit a new
+   * connection with the same tuple.
    */
   hasRow(slot: number): boolean {
     const { table } = this.#context;
@@ -87,7 +94,7 @@ export class RevokedKeys {
     return slot >= 0 && this.hasRow(slot) ? slot : -1;
   }
 
-  /** Revokes the key of a flow that was deleted in this kernel. An unreplied or closed flow without a row needs none. */
+  /** Revokes the key of a flow that was deleted in this kernel. That is not needed for an unreplied or closed flow without a row. */
   add(flow: FlowFields): void {
     const { table, appliedIndex, onRevoked } = this.#context;
     const slot = table.findProbe(this.#probe.set(flow));
@@ -100,7 +107,7 @@ export class RevokedKeys {
     this.onChange([key, true, appliedIndex()]);
   }
 
-  /** Takes a key that is on the disk already. */
+  /** Adds a key that was read from disk, so `onChange` is not called. */
   load(key: string, index: number): void {
     this.#remember(key, { index, generation: 0, isLoaded: true });
   }

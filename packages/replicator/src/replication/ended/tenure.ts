@@ -19,17 +19,21 @@ export interface TenureContext
 }
 
 /**
- * A tenure is the time from when a MASTER's kernel has been filled from the table until the traffic leaves it. Each row is written to the
- * kernel only once in a tenure, so a flow that the kernel had and now lacks has ended, and must not be restored. A restart of the daemon, a
- * new epoch or a lost quorum does not end a tenure.
+ * A *tenure* begins when a MASTER's kernel has been filled with the table's rows, the committed flows. It ends when the traffic leaves this
+ * firewall. Each row is written to the kernel only once in a tenure. So if the kernel had a flow and now lacks it, the flow has ended and
+ * must not be restored. A tenure outlasts a restart of the daemon, a lost quorum and a new epoch (a new activation of this node in the
+ * log).
  */
 export class Tenure {
-  /** null outside a tenure. It is replaced at each change. */
+  /** The running tenure; null if there is none. Each change makes a new object, so a comparison by identity shows a change. */
   record: TenureRecord | null = null;
   /** Whether the tenure began before this daemon started. */
   isResumed = false;
   readonly #context: TenureContext;
-  /** The daemon's previous run has stored no record, as releases before 0.5.0 do not. Then only the log can show a tenure (`inferFrom`). */
+  /**
+   * The daemon's previous run has not stored `record` on disk. Releases before 0.5.0 never do. Then only the log can show a tenure
+   * (`inferFrom`).
+   */
   #isUnrecorded = true;
   #vipsAtStart: readonly string[] | null = null;
 
@@ -46,25 +50,25 @@ export class Tenure {
     return this.isRunning && !this.#hadRival;
   }
 
-  /** Whether `record` is worth storing. It is not while it is only inferred from the log, or may yet be. */
+  /** Whether `record` may be stored on disk. false while a tenure has only been inferred from the log, or may still be (`inferFrom`). */
   get isKnown(): boolean {
     return !this.#isUnrecorded;
   }
 
-  /** Whether the batches that are applied now come from this kernel, in this tenure. */
+  /** Whether the flow changes that the log delivers now were captured from this kernel, in this tenure. */
   get isOwnEpoch(): boolean {
     return this.covers(Number.POSITIVE_INFINITY);
   }
 
-  /** @param record from an earlier run on this kernel */
+  /** @param record what an earlier run of the daemon has stored, since this kernel booted */
   resume(record: TenureRecord | null): void {
     this.#isUnrecorded = false;
     this.#resume(record);
   }
 
   /**
-   * The log has accepted this node's activation. If no record was stored, a tenure is assumed when this same kernel was authoritative
-   * before.
+   * The log has accepted this node's activation. If no `record` was stored on disk, a tenure is assumed if this node was also the active
+   * node in the previous epoch, and has not rebooted since.
    *
    * @param before the group's state in the previous epoch
    */
@@ -80,7 +84,7 @@ export class Tenure {
   /**
    * Prepares a tenure. Call it before the kernel is filled from the table.
    *
-   * @param ownsEpoch whether this kernel is about to write the present epoch
+   * @param ownsEpoch whether the log has made this node the active node for the present epoch
    * @returns a function that begins the tenure once the kernel is filled. No tenure results if a VIP has left meanwhile.
    */
   prepare(ownsEpoch: boolean): () => void {
@@ -97,12 +101,15 @@ export class Tenure {
     };
   }
 
-  /** Begins a tenure for the restore at boot, which writes only those covered rows that are still open. The VIPs may not have arrived yet. */
+  /**
+   * After a boot, takes up a tenure for the restore of the stored flows. Of the rows that the tenure `covers`, the restore writes only
+   * those whose flows were still open. The VIPs may not have arrived yet.
+   */
   beginRestored({ sinceIndex, filledIndex }: Omit<TenureRecord, 'vips'>): void {
     this.#isUnrecorded = false;
     this.#set({ sinceIndex, filledIndex, vips: this.#context.vipStamps() });
-    // The covered rows that were not restored are flagged as ended. That holds even if this tenure does not last, as when VRRP first chooses
-    // another firewall.
+    // The covered rows that were not restored are flagged as ended. The flags stay even if this tenure ends soon, as when VRRP first
+    // chooses another firewall.
     this.flagRows(true);
   }
 
@@ -131,7 +138,7 @@ export class Tenure {
     else if (vips?.length !== record.vips?.length && this.isKnown) this.#set({ ...record, vips });
   }
 
-  /** Whether the kernel has had the rows that the log entry at this index has written. */
+  /** Whether this kernel has had, in this tenure, the flows that were committed at this log index. */
   covers(index: number): boolean {
     const { record } = this;
     if (record === null) return false;
@@ -142,9 +149,9 @@ export class Tenure {
 
   /**
    * After a start, a restore or a snapshot, the rows have no flags. This flags the rows that the tenure covers as being in the kernel, so
-   * that a scan takes a missing entry for an ended flow.
+   * that a resync that finds no entry for such a row concludes that the flow has ended.
    *
-   * @param haveEnded whether to flag them as ended at once. Rows that are known to be in the kernel are left alone.
+   * @param haveEnded whether to flag the covered rows as ended at once. Rows that are known to be in the kernel are left alone.
    */
   flagRows(haveEnded = false): void {
     const { table, isOwnRow } = this.#context;

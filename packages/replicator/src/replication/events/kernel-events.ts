@@ -1,22 +1,23 @@
 /**
- * Handles on the main thread what the data thread reports about the flows of one traffic group: the kernel's events (`handle`), and the data
- * thread's own (`handleRecord`). What an event means depends on the role of this node:
+ * Handles on the main thread what the data thread reports about the flows of one traffic group: the kernel's events (`handle`), and the
+ * data thread's own (`handleRecord`). A *row* is a committed flow in the replicated table, with local flags (`flows/row-flags.ts`). What an
+ * event means depends on the role of this node:
  *
  *   role                      an event                                           a DESTROY
  *   active (capture runs)     goes to capture, and from there into the log       the same
  *   MASTER, not active yet    only shows that packets pass                       ends the flow: the row gets `destroyedHere`
  *   standby                   only shows that packets pass                       is damage: the row is written to the kernel again
  *
- * Two kinds of DESTROY end no flow in any role. The kernel destroys masqueraded entries when their VIP leaves, and a new MASTER's copy can
- * expire while the flow's packets still pass the former one. The row is then marked `needsRestore`.
+ * Two kinds of DESTROY end no flow in any role. The kernel destroys masqueraded entries when their VIP leaves, and an entry that raftwall
+ * has created on a new MASTER can expire while the flow's packets still pass the former MASTER. The row is then marked `needsRestore`.
  *
  * Invariants:
- * - Capture never runs while the kernel follows the table. Otherwise the log would get its own rows back.
+ * - Capture never runs on a standby, whose kernel is written from the table. Otherwise those writes would be logged again.
  * - A running resync learns of every event of the kernel, so that it does not trust an older dump of that flow.
  *
- * Example: an operator runs `conntrack -D` on a standby through which no packets pass. The DESTROY has the program's port id. The node counts
- * a foreign delete and queues the row, and the planner creates the entry again. On the MASTER, the same command revokes the flow's key, and the
- * delete goes into the log.
+ * Example: an operator runs `conntrack -D` on a standby through which no packets pass. The DESTROY has the program's port id. The node
+ * counts a foreign delete and queues the row, and the data thread creates the entry again. On the MASTER, the same command causes a delete
+ * in the log, and the flow's key is *revoked*: it is remembered, so that no other firewall brings the flow back.
  */
 
 import { type ExpectationFields, type FlowFields, FlowRecord } from '@raftwall/flow-table';
@@ -70,11 +71,12 @@ export class KernelEvents {
   }
 
   /**
-   * @param generation the connection's generation if the event opens one for the log, `withheld` if the log must ignore the event, or else
-   * 0
+   * @param generation If the event starts a connection in the log, the number that distinguishes that connection from others with the same
+   * tuple. `withheld` if the log must ignore the event. Otherwise 0.
    */
   handle(kind: number, entry: FlowFields, portId: number, generation: number): void {
-    // The loser of a NAT clash has a second entry with the flow's tuple, for one second.
+    // If two packets of a new flow race, the kernel gives the loser a second entry with the flow's tuple, for one second. That entry is
+    // ignored.
     if (entry.status & ConntrackStatus.natClash) return;
     const { applier, capture, resync, domain, notePacket } = this.#context;
     resync.noteEvent(entry);
@@ -107,7 +109,7 @@ export class KernelEvents {
       capture.destroys.isOfReturnedVip(entry, portId) || this.#hasExpiredEarly(entry, portId);
     const slot = livesOn ? table.find(entry) : -1;
     if (slot < 0) return false;
-    // A change of the mode empties the applier's queue, so the row has to remember this too.
+    // The applier queues the row to be written again, but a change of its mode empties that queue. So the row also gets `needsRestore`.
     noteDestroyedEarly(table, slot);
     applier.restore(slot);
     return true;
@@ -146,8 +148,9 @@ export class KernelEvents {
   }
 
   /**
-   * The data thread has deleted this entry, because another flow needs one of its tuples. If the key's row has other NAT, it is the tuple's
-   * next connection, which this entry may have blocked. It is queued here, because a running resync skips a flow that has had an event.
+   * The data thread has deleted this entry, because another flow needs one of its tuples. If the row with the same key has other NAT, that
+   * row is of the tuple's next connection, and the deleted entry may have kept it out of the kernel. The row is queued here, because a
+   * running resync skips a flow that has had an event.
    */
   #onDisplaced(entry: FlowFields): void {
     const { table, applier } = this.#context;
@@ -159,15 +162,15 @@ export class KernelEvents {
   }
 
   /**
-   * The flow's pending record will not be committed. It has kept the rows with its tuples out of the kernel, so those rows are queued
-   * again.
+   * The data thread has dropped its pending record of the flow, that is, a change that it knew ahead of the log and that will not be
+   * committed. While the record existed, the rows with the flow's tuples were not written to the kernel, so they are queued again.
    *
    * @param result the value of `DataEvent.dropped`: not 0 if the flow's entry has lost a conflict with another flow
    */
   #onDropped(flow: FlowFields, result: number): void {
     const { table, applier, forwarders } = this.#context;
     if (!isClosedTcp(flow)) this.#context.resync.pace.requireFull();
-    // This kernel has seen the connection close, so its row must not bring it back.
+    // This kernel has seen the connection close. Its row is not queued, because writing the row would bring the connection back.
     if (applier.mode !== 'standby' && isClosedTcp(flow)) return;
     if (result !== 0 && applier.mode === 'standby') applier.end(flow, Reason.revoked);
     if (result > 0 && result !== WriteResult.revoked) forwarders.announce(result);
@@ -190,7 +193,7 @@ export class KernelEvents {
   #onDestroyHere(entry: FlowFields, portId: number, value: number): void {
     const { table, applier, foreignDeletes, ownerChanges } = this.#context;
     const slot = table.find(entry);
-    // Without a quorum, a MASTER's new flows have no rows.
+    // Without a quorum, a MASTER's new flows have no rows. Another program's delete of such a flow is still reported.
     if (slot < 0 && portId !== 0 && applier.mode === 'addOnly')
       foreignDeletes.note(portId, 'replicated', entry);
     if (slot < 0) return;
@@ -202,15 +205,16 @@ export class KernelEvents {
     if (portId !== 0) foreignDeletes.note(portId, isReplicated ? 'replicated' : 'restored', entry);
     table.read(slot, this.#row);
     const hasExpired = isClosedTcp(this.#row) && !outlives(this.#row);
-    // A closed connection is not created again if its entry has expired, or if the next connection's SYN may have replaced it.
+    // A closed connection is not created again if its entry has expired, or if packets pass this kernel, so that the next connection's SYN
+    // may have replaced the entry.
     const isOver =
       portId === 0 && isClosedTcp(entry) && (hasExpired || this.#context.isForwarding());
     if (!isReplicated && !isOver) applier.enqueue(slot);
   }
 
   /**
-   * Whether the destroyed entry was the row's own connection. It may be the tuple's earlier one, whose entry a MASTER keeps until the new
-   * row has replaced it.
+   * Whether the destroyed entry was of the row's connection. It may be of an earlier connection with the same tuple, because a MASTER keeps
+   * such an entry until the new row is written over it.
    */
   #isOfRow(entry: FlowFields, slot: number): boolean {
     const { table } = this.#context;

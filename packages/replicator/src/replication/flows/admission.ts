@@ -15,9 +15,9 @@ export const handshakeProtocols: ReadonlySet<number> = new Set([
 export type AdmissionFilter = Pick<CaptureOptions, 'tcpStates' | 'marks'>;
 
 /**
- * Decides from when a flow that passes the replication filter (`Domain`) is replicated, which is called its admission. Unlike that filter,
- * it checks what changes in a flow's life: status, TCP state and mark. An admitted flow stays replicated until its end, whatever they
- * become.
+ * Decides when replication begins for a flow that passes the replication filter (`Domain`). That moment is the flow's *admission*. Unlike
+ * the filter, this class checks what changes during a flow's life: status, TCP state and mark. An admitted flow stays replicated until it
+ * ends, even if those change again.
  */
 export class Admission {
   readonly rules: ReplicationRules;

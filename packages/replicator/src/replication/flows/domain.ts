@@ -16,8 +16,8 @@ export type FilterReason =
   | 'zone-not-selected';
 
 /**
- * How new address roles have changed the filter. `isWider`: flows with NAT to an address of this firewall pass now. `isNarrower`: a known
- * address now belongs to one firewall alone, so flows with NAT to it no longer pass.
+ * How a call of `setAddressRoles` has changed the filter. Flows with NAT to an address that belongs to one firewall alone do not pass.
+ * `isWider`: an address of this firewall is no longer such an address. `isNarrower`: a known address has become one.
  */
 export interface FilterChange {
   readonly isWider: boolean;
@@ -29,7 +29,7 @@ export type FilterOptions = Omit<DomainOptions, 'virtualAddresses' | 'peerAddres
 
 const unchanged: FilterChange = { isWider: false, isNarrower: false };
 
-/** A router forwards no flow that has such an endpoint. */
+/** Unspecified, loopback, link-local, multicast and broadcast addresses. A router forwards no flow that starts or ends at one. */
 const neverForwarded = [
   ...['0.0.0.0', '127.0.0.0/8', '224.0.0.0/4', '255.255.255.255'],
   ...['::/127', 'fe80::/10', 'ff00::/8'],
@@ -59,7 +59,7 @@ export class Domain {
   #named = new PrefixSet();
   #partialVips: PrefixSet | null = null;
 
-  /** @param isInGroup Whether the flow belongs to the traffic group whose domain this is (rule A6). */
+  /** @param isInGroup Whether the flow belongs to the traffic group that this filter is for (rule A6). */
   constructor(options: DomainOptions, isInGroup: (flow: FlowFields) => boolean = () => true) {
     this.#options = options;
     this.#isInGroup = isInGroup;
@@ -67,7 +67,7 @@ export class Domain {
     this.setMemberAddresses([]);
   }
 
-  /** Takes another filter and other VIPs. */
+  /** Replaces the configured filter and the VIPs. */
   reconfigure(options: DomainOptions): void {
     const roles = this.#roles!;
     [this.#options, this.#roles] = [options, null];
@@ -87,13 +87,16 @@ export class Domain {
     this.#zones = zones.length === 0 ? null : new Set(zones);
   }
 
-  /** Each of these addresses belongs to one firewall alone. */
+  /** Like `setAddressRoles`, for addresses that each belong to one firewall alone. */
   setMemberAddresses(addresses: Iterable<string>): void {
     const all = [...addresses];
     this.setAddressRoles({ all, exclusive: all, local: all });
   }
 
-  /** Sets which addresses belong to the firewalls. Whatever `roles` has, VIPs belong to none, and the members' listen addresses always do. */
+  /**
+   * Sets which addresses belong to the firewalls. Regardless of `roles`, a VIP never counts as a firewall's own address, and a member's
+   * listen address always does.
+   */
   setAddressRoles(roles: AddressRoles): FilterChange {
     const before = this.#roles;
     const { all, exclusive, local } = roles;

@@ -4,7 +4,10 @@ import { stageOf } from './flow-progress.ts';
 import { copyOfFlow } from './packed-flows.ts';
 import { checksWindows, isReplied } from './tcp-tracking.ts';
 
-/** Whether packets through this kernel have made the entry, and no reply has passed. A TCP entry that raftwall wrote has `be_liberal`. */
+/**
+ * Whether packets through this kernel have made the entry, and no reply has passed. A TCP entry that raftwall has written has `be_liberal`,
+ * so an entry that checks TCP windows was made by packets.
+ */
 export function isBegunHere(entry: FlowFields): boolean {
   return !isReplied(entry) && (stageOf(entry) === TcpState.none || checksWindows(entry));
 }
@@ -16,7 +19,7 @@ export function afterReply(flow: FlowFields): FlowRecord {
   return replied;
 }
 
-/** The next connection with a closing entry's tuples, as its SYN would have made it. */
+/** Given a closing entry, returns the entry that the SYN of a new connection with the same tuples would have made. */
 export function reopened(entry: FlowFields, timeoutSeconds: number): FlowRecord {
   const flow = copyOfFlow(entry);
   flow.status &= ~(ConntrackStatus.seenReply | ConntrackStatus.assured);

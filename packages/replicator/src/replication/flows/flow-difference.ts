@@ -8,7 +8,7 @@ const comparedStatus = ConntrackStatus.seenReply | ConntrackStatus.assured;
 
 type Same = (left: FlowFields, right: FlowFields) => boolean;
 
-/** How to compare the rare attributes, if both sides have them. NAT and timeouts are compared elsewhere. */
+/** How to compare the attributes that few flows have, if both flows have them. NAT and timeouts are compared elsewhere. */
 const comparisons: readonly (readonly [number, Same])[] = [
   [FlowAttribute.sctp, sameSctp],
   [FlowAttribute.dccp, (a, b) => a.dccpState === b.dccpState && a.dccpRole === b.dccpRole],
@@ -26,7 +26,10 @@ const comparisons: readonly (readonly [number, Same])[] = [
 
 const rare = comparisons.reduce((all, [attribute]) => all | attribute, 0);
 
-/** The attributes that only the kernel that sees the flow's packets can know. A row that lacks one of its entry's has missed an update. */
+/**
+ * The attributes that only the kernel that sees the flow's packets can know. If that kernel's entry has one of them, and the row (the
+ * committed flow in the table) lacks it, the row has missed an update.
+ */
 const learnt =
   FlowAttribute.tcp |
   FlowAttribute.labels |
@@ -35,8 +38,8 @@ const learnt =
   FlowAttribute.synproxy;
 
 /**
- * The attributes in which the row and the entry differ, apart from timeout and NAT. A status bit counts only if the side to be repaired
- * lacks it: a kernel never clears these bits, and a row has its bits from a kernel.
+ * The attributes in which the row and the entry differ, apart from timeout and NAT. SEEN_REPLY and ASSURED are never cleared, so a side
+ * that has such a bit is only ahead of the other. The bit therefore counts only if the side to be repaired lacks it.
  *
  * @param truth which side is authoritative; `none` is compared as `table`.
  * @returns `FlowAttribute` bits.
@@ -76,8 +79,8 @@ function rareDifference(both: number, row: FlowFields, entry: FlowFields): numbe
 }
 
 /**
- * Whether the flow has entered or left a flowtable, which causes no event. Its timeout is valid only outside a flowtable, so the row has to
- * follow. TCP does not count, because its timeout follows from its state.
+ * Whether the flow has entered or left a flowtable, which causes no event. A flow's timeout is valid only outside a flowtable, so the row
+ * has to record where the flow is. TCP does not count, because its timeout follows from its state.
  */
 function hasMovedPath(row: FlowFields, entry: FlowFields): boolean {
   return entry.protocol !== Protocol.tcp && isOffloaded(row) !== isOffloaded(entry);

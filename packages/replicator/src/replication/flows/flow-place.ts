@@ -29,7 +29,10 @@ export function touches(flow: FlowFields, prefixes: readonly Prefix[]): boolean 
   );
 }
 
-/** Whether two flows that one look-up has matched have the same original tuple. */
+/**
+ * Whether two flows have the same original tuple. Family, protocol and zone are not compared: the flows must be known to agree in those, as
+ * after a look-up.
+ */
 export function sameKey(left: FlowKeyFields, right: FlowKeyFields): boolean {
   return (
     left.originalL4 === right.originalL4 &&
@@ -56,7 +59,7 @@ export function replyKeyOf(flow: FlowFields, key: FlowRecord = new FlowRecord())
 
 /**
  * Replaces the flow's original tuple by its reply tuple, for a netlink command. The kernel finds an entry by either tuple. With the reply
- * tuple, the command cannot hit the client's next connection, if that has another NAT port.
+ * tuple, the command cannot hit the client's next connection, provided that the next connection has another NAT port.
  */
 export function nameByReply(flow: FlowRecord): void {
   if (flow.attributes & FlowAttribute.zoneDirection) return;

@@ -23,8 +23,9 @@ export function isClosingTcp(flow: FlowFields): boolean {
 }
 
 /**
- * Adds what another kernel has seen of the same connection. The result does not depend on the order, and never goes back. A kernel that
- * sees one direction never reaches TIME_WAIT by itself, so a FIN from each end counts as that.
+ * Merges into `flow` the status and TCP state that another kernel has `seen` of the same connection. The state never goes back, and the
+ * order of the merges does not matter. A kernel that sees only one direction never reaches TIME_WAIT by itself, so a FIN from each end
+ * counts as TIME_WAIT.
  *
  * @returns whether `flow` has changed
  */

@@ -30,7 +30,7 @@ export const FlowSchema = Type.Object(
     zone: Type.Number(),
     original: TupleSchema,
     reply: TupleSchema,
-    // Of TCP, SCTP or DCCP, in the kernel's spelling (`ESTABLISHED`).
+    // The state of a TCP, SCTP or DCCP connection, in the kernel's spelling (`ESTABLISHED`).
     state: Type.Union([Type.String(), Type.Null()]),
     // The names of the status bits in the kernel's order, such as `SEEN_REPLY`.
     status: Type.Array(Type.String()),

@@ -8,7 +8,7 @@ interface Selector {
   readonly prefixes: readonly Prefix[];
 }
 
-/** The table, whose rows have what a key lacks: the flow's NAT addresses. */
+/** The replicated table. Its rows, the committed flows, have the NAT addresses that a flow's key lacks. */
 interface TranslatedTable {
   find(key: FlowKeyFields): number;
   read(slot: number, into: FlowFields): void;
@@ -53,7 +53,10 @@ export class GroupSelectors {
     return this.indexOf(this.#flow);
   }
 
-  /** Like `indexOf`, for a flow of which only the key is known. Its row decides, and without a row its original tuple. */
+  /**
+   * Like `indexOf`, for a flow of which only the key is known. If the table has the flow, its row decides. Otherwise only the original
+   * tuple in the key is matched.
+   */
   indexOfKey(table: TranslatedTable, key: FlowKeyFields): number {
     if (this.#selectors === null) return 0;
     const slot = table.find(key);
@@ -64,8 +67,8 @@ export class GroupSelectors {
   }
 
   /**
-   * Whether the flow is in the group of that name. A name that is not configured comes from log entries of the time when there was only one
-   * group, so every flow is in it.
+   * Whether the flow is in the group of that name. Log entries from a time with only one group may have a name that is no longer
+   * configured. Every flow counts as being in such a group.
    */
   isIn(name: string, flow: FlowFields): boolean {
     if (this.#selectors === null) return true;

@@ -7,7 +7,7 @@ export function ipv4Word(bytes: Uint8Array): number {
 
 /** A set of IPv4 prefixes, stored as sorted ranges. `has` must be fast, because it runs for the addresses of every event. */
 export class Ipv4Set {
-  /** The first address of each range, sorted. `#reaches` has the highest address that this range, or any before it, includes. */
+  /** The first address of each range, sorted. `#reaches[i]` is the highest address in any of the ranges 0 to i. */
   readonly #firsts: Uint32Array;
   readonly #reaches: Uint32Array;
   /** Prefilters that avoid most searches: the first bytes that occur in the prefixes, and the last bytes of the single addresses. */

@@ -5,8 +5,9 @@ const placesMin = 256;
 const growth = 8;
 
 /**
- * A bounded map from flow keys to a small number, the note (1 to 3). It has a young and an old table: when the young one is full, the old
- * one is dropped. It stores two hashes instead of a key. With only one, 10,000 keys would match nine other flows in a table of a million.
+ * A bounded map from flow keys to a small number, the note (1 to 3). It has a young and an old table: when the young table is full, it
+ * replaces the old table, whose keys are forgotten. Two hashes are stored instead of each key. With a single hash, 10,000 stored keys would
+ * falsely match nine other flows out of a million.
  */
 export class KeyMemory {
   readonly #capacity: number;
@@ -48,7 +49,10 @@ export class KeyMemory {
   }
 }
 
-/** Open addressing. A place has the key's hash with the note in its two low bits, or 0, and the second hash. */
+/**
+ * A hash table with open addressing. Each place has two words: the key's hash with the note in its two low bits (0 in a free place), and
+ * the key's second hash.
+ */
 class Notes {
   readonly places: number;
   readonly #words: Int32Array;

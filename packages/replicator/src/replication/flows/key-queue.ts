@@ -1,7 +1,7 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
 
 const wordsMin = 16;
-/** A queue that becomes empty frees a buffer larger than this. Such a buffer grew for a whole table, which is rarely queued. */
+/** When the queue becomes empty, a buffer larger than this is freed. Only the keys of a whole table need so much, and that is rare. */
 const bytesKeptMax = 1024 * 1024;
 
 /** A FIFO queue of flow keys. The keys and their hashes are in one growing buffer, so there is no object per flow. */

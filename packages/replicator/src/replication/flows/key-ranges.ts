@@ -7,7 +7,7 @@ const setBytes = DIGEST_RANGES / 8;
 export class KeyRanges {
   readonly bytes: Uint8Array;
 
-  /** @param bytes of another set, copied; any length will do. */
+  /** @param bytes The bits of another set, which are copied. They may have any length. */
   constructor(bytes: Uint8Array = new Uint8Array(setBytes)) {
     this.bytes = new Uint8Array(setBytes);
     this.bytes.set(bytes.subarray(0, setBytes));
@@ -32,7 +32,7 @@ export class KeyRanges {
   }
 
   /**
-   * The first of these ranges that hold at most so many flows together, but at least one.
+   * Takes ranges from the start of this set for as long as they hold at most `flowsMax` flows together. The first range is always taken.
    *
    * @param ranges `DigestSummary.ranges`, as little-endian bytes.
    */
@@ -61,7 +61,7 @@ export class KeyRanges {
   }
 }
 
-/** The first word of a range counts its flows. */
+/** The number of flows in a key range. It is the first 32-bit word of that range's part of the digest. */
 function flowsIn(ranges: Uint8Array, range: number): number {
   const view = new DataView(ranges.buffer, ranges.byteOffset, ranges.byteLength);
   return view.getUint32((range * ranges.byteLength) / DIGEST_RANGES, true);

@@ -8,7 +8,7 @@ export const specialAttributes =
   FlowAttribute.synproxy |
   FlowAttribute.sequenceAdjustOriginal |
   FlowAttribute.sequenceAdjustReply;
-/** A session may depend on a change of these, which only the log brings to the standbys. */
+/** A change of these attributes is committed without delay: a session may depend on it, and only the log brings it to the standbys. */
 export const promptAttributes = specialAttributes | FlowAttribute.sctp | FlowAttribute.dccp;
 
 type Copier = (into: FlowFields, from: FlowFields) => void;
@@ -89,7 +89,10 @@ function copyTcp(into: FlowFields, from: FlowFields): void {
   into.tcpFlagsReply = from.tcpFlagsReply;
 }
 
-/** Copies the attributes that `from` carries and keeps the others, because an event lacks attributes that earlier ones had (rule K5). */
+/**
+ * Copies the attributes that `from` carries and keeps the others, because an event may lack attributes that the flow's earlier events had
+ * (rule K5).
+ */
 export function mergeFlow(into: FlowFields, from: FlowFields): void {
   const { attributes } = from;
   if (attributes & FlowAttribute.reply) {

@@ -6,7 +6,7 @@ import {
   OperationWriter,
 } from '@raftwall/flow-table';
 
-/** A copy that stays valid when the original object is reused for the next flow, as those of events and dumps are. */
+/** Events and dumps reuse one object for all their flows. This returns a copy that stays valid. */
 export function copyOfFlow(flow: FlowFields): FlowRecord {
   const copy = new FlowRecord();
   copy.copyFrom(flow);
@@ -15,7 +15,7 @@ export function copyOfFlow(flow: FlowFields): FlowRecord {
 
 const writer = new OperationWriter();
 
-/** Whole flows as bytes, for a request or an answer; at most a thousand. */
+/** Encodes at most a thousand flows with all their attributes, for a request or an answer between nodes. */
 export function packFlows(flows: readonly FlowFields[]): Uint8Array {
   writer.reset();
   for (const flow of flows) writer.create(flow);
@@ -31,7 +31,7 @@ export function unpackFlows(bytes: Uint8Array): FlowRecord[] {
   return flows;
 }
 
-/** A copy of the flow that has so much time left. */
+/** A copy of the flow with `timeoutSeconds` as its remaining time. */
 export function withTimeout(flow: FlowFields, timeoutSeconds: number): FlowRecord {
   return Object.assign(copyOfFlow(flow), {
     timeoutSeconds,

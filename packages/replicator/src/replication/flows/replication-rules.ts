@@ -13,7 +13,7 @@ export class ReplicationRules {
   /** Whether a flow can be in mode `sync`. */
   hasSync = false;
   hasDelayed = false;
-  /** Whether a flow can be left out, or left for later. */
+  /** Whether a flow can be in the mode `none` or `delayed`, so that it is replicated never or only later. */
   skipsFlows = false;
   #default!: Replication;
   #rules: readonly (Replication & { readonly matches: FlowTest })[] = [];

@@ -11,15 +11,16 @@
  *   ended      destroyedHere           The flow has ended on this MASTER. A promotion must not bring it back.
  *   lost       needsRestore            The entry may have gone with a VIP, which ends no flow. A promotion brings it back.
  *
- * The other flags are notes of the applier and of the resync.
+ * The other flags are notes of the resync and of the applier. The applier queues rows for the planner, which writes them to the kernel. A
+ * promotion is the step in which a new MASTER writes all missing rows to its kernel, before it becomes the active node.
  *
  * Invariants:
  * - `inKernel` implies `seenInKernel`.
  * - `queued` is set when the applier queues a change of the row, and never while it is set already.
  *
- * Example: fw2 is a standby. A commit adds a row (unseen), and the planner creates its entry (present). fw1 dies and fw2 becomes MASTER.
- * The connection closes before fw2 is active, so no delete enters the log (ended). fw2's promotion skips the row, and its first resync as
- * the active node deletes it.
+ * Example: fw2 is a standby. A commit adds a row (unseen), and raftwall creates its entry (present). fw1 dies and fw2 becomes MASTER. The
+ * connection closes before fw2 is active, so no delete enters the log (ended). fw2's promotion skips the row, and its first resync as the
+ * active node deletes it.
  */
 import type { FlowTable } from '@raftwall/flow-table';
 import { invariant } from '../../base/invariant.ts';
@@ -35,13 +36,13 @@ export const RowFlag = {
   needsRestore: 1 << 3,
   /** The row's key waits in the applier's queue of changes. */
   queued: 1 << 4,
-  /** The running scan has found the row's entry. */
+  /** The running scan, a resync's comparison of kernel and table, has found the row's entry. */
   dumped: 1 << 5,
   /** The previous scan did not find the row's entry. */
   missedOnce: 1 << 6,
   /** This active node has extended the timeout of the idle flow, and has seen no packet of the flow since. */
   keptIdle: 1 << 7,
-  /** Packets have made the entry here, so the kernel checks its TCP windows. An entry that raftwall has created does not. */
+  /** Packets have made the entry here, so the kernel checks its TCP windows. Entries that raftwall has created are not checked. */
   checksWindows: 1 << 8,
 } as const;
 
@@ -57,7 +58,10 @@ function change(table: FlowTable, slot: number, set: number, clear: number): voi
 
 // The log
 
-/** The row is of another connection now, or its kernel entry is of an outdated one. None of the row's flags still holds. */
+/**
+ * The row's flags describe an earlier connection with the same tuple, so all are cleared. Either a commit has put a new connection into the
+ * row, or the entry that was restored at boot has turned out to be outdated.
+ */
 export function noteReplaced(table: FlowTable, slot: number): void {
   table.setLocalFlags(slot, 0);
 }
@@ -69,7 +73,12 @@ export function noteOwnCommit(table: FlowTable, slot: number, isReplaced: boolea
   change(table, slot, set, isReplaced ? destroyedHere | needsRestore : destroyedHere);
 }
 
-/** This kernel had the flow during its tenure as MASTER, before the flags were lost. @param hasEnded the kernel is known to lack it now */
+/**
+ * The rows have lost their flags, as in a restart of the daemon. But this kernel is known to have had the flow since it became MASTER (see
+ * `Tenure`).
+ *
+ * @param hasEnded the kernel is known to lack the flow now
+ */
 export function noteHadInTenure(table: FlowTable, slot: number, hasEnded: boolean): void {
   change(table, slot, hasEnded ? present | destroyedHere : present, 0);
 }
@@ -85,7 +94,7 @@ export function noteDequeued(table: FlowTable, slot: number): void {
   change(table, slot, 0, queued);
 }
 
-/** The planner has written the row, or has found that the kernel has it. */
+/** The row has been written to the kernel, or the kernel was found to have its entry already. */
 export function noteWritten(table: FlowTable, slot: number): void {
   change(table, slot, present, destroyedHere | needsRestore);
 }
@@ -122,7 +131,7 @@ export function noteSuspectDestroy(table: FlowTable, slot: number): void {
   change(table, slot, needsRestore, 0);
 }
 
-/** The kernel has destroyed the entry of a flow that is known to go on. A promotion or a resync restores it, if the applier does not. */
+/** The kernel has destroyed the entry of a flow that is known to go on. The applier restores the entry, or else a promotion or resync. */
 export function noteDestroyedEarly(table: FlowTable, slot: number): void {
   change(table, slot, needsRestore, present);
 }
@@ -138,7 +147,7 @@ export function noteRestoring(table: FlowTable, slot: number): void {
  * A scan has found an entry with the row's key.
  *
  * @param isOfRow false if the row has changed since the scan began. The entry may then be of the tuple's earlier connection.
- * @param isRevoked an operator has deleted the flow, and the dump may be older than that
+ * @param isRevoked an operator has deleted the flow, and the dump may be older than that delete
  */
 export function noteDumped(
   table: FlowTable,
@@ -151,7 +160,7 @@ export function noteDumped(
   change(table, slot, set, isRevoked ? missedOnce : missedOnce | destroyedHere);
 }
 
-/** The scan has come to the row in its walk of the table, so the next scan starts without the mark. */
+/** After its dump, the scan walks the table and has reached this row. `dumped` is cleared for the next scan. */
 export function noteScanned(table: FlowTable, slot: number): void {
   change(table, slot, 0, dumped);
 }

@@ -5,9 +5,9 @@ import { isClosingTcp, stageOf } from './flow-progress.ts';
 import { isOpenTcp, isReplied } from './tcp-tracking.ts';
 
 /**
- * Whether `entry` is a stray entry: one that a packet of `flow` has made in a kernel that lacked the flow. It has another NAT port or the
- * opposite direction, so it never gets a reply. The entry of a SYN is also stray if the retransmitted SYN has opened the flow through
- * another firewall.
+ * Whether `entry` is a stray entry: one that a packet of `flow` has made in a kernel that lacked the flow. Such an entry has another NAT
+ * port than the flow, or the opposite direction, so it never gets a reply. An entry in SYN_SENT is also stray if the client has
+ * retransmitted its SYN, and the connection has then opened through another firewall.
  */
 export function isStray(entry: FlowFields, flow: FlowFields): boolean {
   if (stageOf(entry) === TcpState.synSent) return isOpenTcp(flow) && sameKey(entry, flow);

@@ -45,8 +45,8 @@ export function hasTrackedPackets(entry: FlowFields): boolean {
 }
 
 /**
- * Gives the copy of a connection that an RST has closed the flag of a FIN. The kernel lets a SYN replace a closed entry only after a FIN or
- * an RST, and netlink cannot set its record of the RST.
+ * If an RST has closed the connection, sets the flag of a FIN in `copy`, the entry that raftwall is about to write. The kernel lets a new
+ * SYN replace a closed entry only if it has recorded a FIN or an RST, and netlink can set only the record of a FIN.
  */
 export function markReset(copy: FlowFields): void {
   if (copy.tcpState === TcpState.close) copy.tcpFlagsOriginal |= ConntrackTcpFlag.closeInit;

@@ -16,10 +16,13 @@ import { ExpectationInjector } from './expectation-injector.ts';
 import { RetryQueue } from './retry-queue.ts';
 import { EndQueue, RowQueue } from './row-queues.ts';
 
-/** Why a row that no commit has changed still needs the planner, usually after a resync. The names are those of `Reason`. */
+/**
+ * A finding is a reason other than a commit to send a row (a committed flow of the table) to the planner, which writes the kernel. Most
+ * come from a resync. The names are those of `Reason`.
+ */
 type Finding = 'dumped' | 'movedHere' | 'expiring' | 'movedAway';
 
-/** After this many rows of one finding, the changes from the log are sent again, so that a large resync does not delay them. */
+/** After this many rows of one finding, the waiting changes from the log get their turn, so that a large resync does not delay them. */
 const findingsPerTurn = 5_000;
 
 type Context = Pick<
@@ -42,16 +45,22 @@ type Context = Pick<
 >;
 
 /**
- * Queues the rows that this kernel has to follow, and sends them in order to the planner in the data thread, which chooses the netlink
- * commands. It also tracks the log index up to which the kernel is in sync.
+ * Queues the rows that have to be written to this kernel, and sends them in order to the planner in the data thread, which chooses the
+ * netlink commands. It also tracks the log index up to which the kernel is in sync.
  */
 export class Applier {
   readonly timeouts: EntryTimeouts;
   readonly expectations: ExpectationInjector;
   readonly writesKernel: boolean;
-  /** The flows to delete from this kernel. They are sent while this node is a standby, and discarded when it becomes active. */
+  /**
+   * The flows to delete from this kernel. They are sent to the planner only while this node is a standby, and are discarded when the node
+   * becomes active.
+   */
   readonly ends: EndQueue;
-  /** Counts the rows that were queued while this kernel was not authoritative. They get extended timeouts. */
+  /**
+   * Counts the rows that were queued while this node was not active. Their entries get longer timeouts than normal, so a change of this
+   * count shows the resync that it has timeouts to reset.
+   */
   enqueued = 0;
   /** This kernel may lack rows that are not queued. While this is set, empty queues do not show that the kernel is in sync. */
   isBehind = false;
@@ -109,12 +118,12 @@ export class Applier {
     return this.#mode === 'standby' ? 'table' : null;
   }
 
-  /** Flows that wait for the kernel. */
+  /** The number of queued rows, deletes and expectations that have not been sent to the planner yet. */
   get queued(): number {
     return Object.values(this.#findings).reduce((sum, { count }) => sum + count, this.#changes);
   }
 
-  /** Since when a change of the table has been waiting for this standby's kernel. Infinite if none is. */
+  /** When the oldest change of the table that is not yet written to this standby's kernel was queued. Infinite if there is none. */
   get waitingSinceMs(): number {
     if (this.#mode !== 'standby') return Number.POSITIVE_INFINITY;
     return Math.min(this.#queuedAtMs, this.#sentQueuedAtMs);
@@ -135,7 +144,10 @@ export class Applier {
     return this.#mode === 'active' ? this.#appliedIndex : this.#kernelIndex;
   }
 
-  /** @returns a test of whether the mode has stayed as it is now. A change and a change back count too: the table may be another one. */
+  /**
+   * Returns a function that checks whether the mode has stayed the same since this call. A change and a change back count as a change,
+   * because a snapshot may have replaced the table meanwhile.
+   */
   watchMode(): () => boolean {
     const changes = this.#modeChanges;
     return () => changes === this.#modeChanges;
@@ -143,7 +155,8 @@ export class Applier {
 
   setMode(mode: InjectionMode): void {
     if (this.#mode === mode) return;
-    // A new standby's kernel needs a resync. In the mode `addOnly`, the kernel is in sync only if it was in the previous mode.
+    // A new standby's kernel needs a resync. In the mode `addOnly`, that of a MASTER that is not active yet, the kernel is in sync only if
+    // it was in sync in the previous mode.
     const wasInSync = this.#mode === 'active' || (this.#mode === 'standby' && !this.isBehind);
     this.isBehind = mode === 'standby' || (mode === 'addOnly' && !wasInSync);
     this.#mode = mode;
@@ -161,7 +174,7 @@ export class Applier {
     this.#kernelIndex = 0;
   }
 
-  /** A resync or a promotion has queued every row that this kernel lacked. */
+  /** Every row that this kernel lacked has been queued, by a resync or by a new MASTER's `Promotion`. */
   confirmInSync(): void {
     this.isBehind = false;
     this.#checkIdle();
@@ -201,7 +214,7 @@ export class Applier {
 
   /**
    * An operator has deleted the flow on another firewall. Unlike other deletes, this one is also carried out on a MASTER that is not active
-   * yet. While injection is `blocked`, as at startup, it is queued in case this node turns out to be MASTER.
+   * yet. While injection is `blocked`, as at startup, the delete is queued in case this node turns out to be MASTER.
    */
   revoke(flow: FlowFields, generation: number): void {
     if (this.#mode === 'active' || this.#mode === 'standby' || !this.writesKernel) return;
@@ -269,7 +282,8 @@ export class Applier {
       this.#queuedAtMs = this.#context.clock.nowMs();
     if (this.#isRunning) return;
     this.#isRunning = true;
-    // Start in a microtask, so that the rest of the commit is queued first, and the data thread gets the commit before its rows.
+    // Start in a microtask, so that the rest of the commit is queued first, and the data thread learns of the commit before it gets the
+    // commit's rows.
     void Promise.resolve().then(async () => {
       while (this.queued > 0 || this.#waiters.length > 0) {
         const waiters = this.#waiters.splice(0);
@@ -297,7 +311,8 @@ export class Applier {
     };
     const { movedAway, dumped, movedHere, expiring } = this.#findings;
     do {
-      // These come first: until an entry has `be_liberal`, its stale TCP windows drop packets.
+      // `movedAway` comes first. It sets `be_liberal` on entries whose packets now pass another firewall. Until then, their stale TCP
+      // windows make this kernel drop any packet that returns here.
       await sendFindings(movedAway);
       await this.#sendChanges();
       for (const queue of [dumped, movedHere, expiring]) await sendFindings(queue);
@@ -335,7 +350,7 @@ export class Applier {
     await Promise.all(Array.from({ length: batchesInFlightMax }, sendPages));
   }
 
-  /** It is not known which of the rows the kernel has taken. */
+  /** A send has failed, so it is unknown which rows the kernel has taken. A resync has to find out. */
   #onSendFailed(error: unknown): void {
     this.isBehind = true;
     this.#modeChanges += 1;

@@ -1,6 +1,7 @@
 /**
- * The state machine calls this class for each row of a traffic group that a commit creates, changes or removes. It decides whether this kernel
- * has to follow, and queues the row in the applier if so. The planner chooses the command later.
+ * The state machine calls this class for each row (committed flow) of a traffic group that a commit creates, changes or removes. The class
+ * decides whether this kernel has to be changed too, and queues the row in the applier if so. The data thread chooses the netlink command
+ * later. `addOnly` is the mode of a MASTER that is not the active node.
  *
  *   injection mode   a created or changed row                                    a removed row
  *   active           came from this kernel: only its flags change                is ignored
@@ -12,7 +13,7 @@
  * A tenure is the time for which this kernel has been MASTER since it was last filled from the table (`ended/tenure.ts`).
  *
  * Invariants:
- * - No commit is written back to the kernel that it came from. Its entry may have ended since, and the write would bring the connection back.
+ * - No commit is written back to the kernel that it came from. The connection may have ended since, and the write would bring it back.
  * - A row that replaces the tuple's earlier connection starts without that connection's flags.
  *
  * Example: fw1 is MASTER and active, and proposes a new connection. It loses its quorum, so its mode becomes `addOnly`, and the connection closes.
@@ -47,8 +48,8 @@ interface Context
 }
 
 /**
- * A deleted row with more time left than this did not expire. A row's timeout is from the active node's last dump: the pause between two
- * dumps is at most 20 s, and a commit follows within a second.
+ * If a deleted row had more time left than this, its flow did not expire. The row of an expired flow may still show some time, because its
+ * timeout is only as recent as the active node's last dump. Dumps are at most 20 s apart, and a commit follows within a second.
  */
 const expiredSecondsMax = 23;
 
@@ -61,7 +62,8 @@ export class CommittedChanges {
   }
 
   flowTouched(slot: number): void {
-    // The commit has changed only the timeout. A standby's copy has an extended timeout, which outlasts the row's, so the row is not queued.
+    // The commit has changed only the timeout. A standby gives its entries extra time, so they outlast the row's new timeout. A standby
+    // therefore does not queue the row.
     const { table, applier, tenure } = this.#context;
     if (applier.mode === 'active') noteOwnCommit(table, slot, false);
     else if (applier.mode !== 'addOnly') this.#revive(slot);
@@ -88,7 +90,8 @@ export class CommittedChanges {
   flowRemoved(row: FlowFields, isRevoked = false): void {
     const { table, applier, domain, isReady } = this.#context;
     if (applier.mode === 'active' || !(domain.contains(row) || domain.isStranded(row))) return;
-    // A row's timeout counts from when the row is applied. So on a node that is catching up, the time left does not show how the flow ended.
+    // A row's timeout starts to run when this node applies the commit. A node that is catching up applies old commits late, so there the
+    // time left does not show how the flow ended.
     const hasTimeLeft = row.timeoutSeconds > expiredSecondsMax && isReady();
     const cause =
       isOpenTcp(row) || isClosedTcp(row) || hasTimeLeft ? Reason.closed : Reason.expired;
@@ -108,8 +111,8 @@ export class CommittedChanges {
   }
 
   /**
-   * Whether the commit is new to this kernel. It is not if this node proposed it, or if an earlier run of the daemon has applied it. The
-   * kernel may then already have newer connections with the deleted tuples.
+   * Whether the commit is new to this kernel. A commit is not new if this node proposed it, or if an earlier run of the daemon has applied
+   * it. The deletes of such a commit are not repeated, because the kernel may already have newer connections with the same tuples.
    */
   get #isNewsToKernel(): boolean {
     const { state, group, options, disk, appliedIndex, replayedUntil } = this.#context;
@@ -118,8 +121,8 @@ export class CommittedChanges {
   }
 
   /**
-   * Whether a MASTER is replaying a commit from before this daemon started. Such commits are not written one by one: a MASTER deletes no
-   * entries, so it would keep each flow that has ended since.
+   * Whether a MASTER is replaying a commit from before this daemon started. Such commits are not written to the kernel. A MASTER would
+   * carry out their creates but not the later deletes, and so keep each flow that has ended since.
    */
   get #isHistory(): boolean {
     const { applier, appliedIndex, replayedUntil } = this.#context;
@@ -127,9 +130,9 @@ export class CommittedChanges {
   }
 
   /**
-   * A commit shows that the flow goes on, so its entry may have expired here only because its packets pass another firewall. The row then
-   * loses the flags that would keep it from being created again. In the mode `addOnly` that is done even without `destroyedHere`, because
-   * this node's own late commits clear that flag.
+   * A commit shows that the flow goes on. If its entry has expired here, that may be only because the packets pass another firewall. The
+   * row then loses `destroyedHere` and `inKernel`, the flags that would keep the entry from being created again. In the mode `addOnly`,
+   * rows without `destroyedHere` are checked too, because a late commit of this node's own changes clears that flag.
    */
   #revive(slot: number): void {
     const { table, applier } = this.#context;

@@ -4,7 +4,10 @@ import { Errno } from '../../base/ports.ts';
 import { DataEvent } from '../data-thread/messages/channel.ts';
 import type { InjectContext } from './row-queues.ts';
 
-/** Limits `#endedHere`, which only commits shrink, and a quorum may be missing for days. Beyond the limit, the oldest keys are dropped. */
+/**
+ * Limits `#endedHere`. Only commits remove its keys, and without a quorum there may be no commit for days. Beyond the limit, the oldest
+ * keys are dropped.
+ */
 const endedHereMax = 10_000;
 
 /**
@@ -53,7 +56,7 @@ export class ExpectationInjector {
     this.#endedHere.add(expectationKey(expectation));
   }
 
-  /** Call it when the injection mode changes. The queued changes and the notes apply only to the old mode. */
+  /** Call it when the injection mode changes. The queued changes and `#endedHere` apply only to the old mode. */
   clear(): void {
     this.#made.clear();
     this.#gone.clear();

@@ -4,18 +4,21 @@ import { RowFlag } from '../flows/row-flags.ts';
 import type { GroupContext } from '../group-context.ts';
 
 const retryMs = 200;
-/** After this many tries, the active node has decided a conflict, and an unanswered handshake no longer keeps its NAT port. */
+/**
+ * Enough tries to outlast the usual obstacles. By then the active node has decided which of two conflicting flows stays, and an unanswered
+ * handshake is too old to keep its NAT port.
+ */
 const triesMax = 8;
 const rowsMax = 4_096;
 
 type Context = Pick<GroupContext, 'clock' | 'table'>;
 
 /**
- * The rows that could not be written, because another kernel entry or a pending record has one of their tuples. They are retried every
- * `retryMs`. Beyond `triesMax` or `rowsMax` they are left to a resync.
+ * The rows (committed flows of the table) that could not be written to the kernel, because one of their tuples is taken by another kernel
+ * entry or by a flow that is not committed yet. They are retried every `retryMs`. Beyond `triesMax` or `rowsMax` they are left to a resync.
  */
 export class RetryQueue {
-  /** The log index just before the oldest waiting row. The kernel counts as in sync only up to there. */
+  /** The log index just before the oldest commit whose row waits here. The kernel counts as in sync only up to this index. */
   index = Number.POSITIVE_INFINITY;
   readonly #context: Context;
   readonly #rows = new Map<string, { key: FlowKeyProbe; index: number; tries: number }>();

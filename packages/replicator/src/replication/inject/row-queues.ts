@@ -28,7 +28,10 @@ export interface InjectContext
   > {
   readonly retries: RetryQueue;
   readonly mode: () => InjectionMode;
-  /** Takes the page to the planner, and empties it at once. */
+  /**
+   * Sends a page of flows to the planner, the part of the data thread that writes the kernel. The page is emptied at once, and can be
+   * reused.
+   */
   readonly write: (page: RecordWriter) => Promise<Int32Array>;
 }
 
@@ -36,7 +39,10 @@ const { inKernel, destroyedHere, queued } = RowFlag;
 const [page, reader] = [new RecordWriter(), new RecordReader()];
 const [key, row] = [new FlowKeyProbe(), new FlowRecord()];
 
-/** The keys of the rows that wait for the planner with one `Reason`. A row is read only when it is sent, so ten changes cause one write. */
+/**
+ * The keys of the rows (committed flows of the table) that wait to be sent to the planner, all for the same `Reason`. A row is read only
+ * when it is sent, so ten changes cause one write.
+ */
 export class RowQueue extends KeyQueue {
   readonly #reason: number;
   readonly #context: InjectContext;
@@ -72,7 +78,8 @@ export class RowQueue extends KeyQueue {
       sent.shift(key);
       const slot = table.findProbe(key);
       if (result !== WriteResult.taken) countRefusal(result, this.#context);
-      // A row that has changed meanwhile may be of the tuple's next connection. It is queued again.
+      // If a commit has changed the row during the write, the row may be of the tuple's next connection, so the result is ignored. That
+      // commit has queued the row again.
       if (this.#reason <= Reason.dumped && slot >= 0 && table.localIndex(slot) <= index)
         this.#onResult(slot, result);
     }
@@ -111,8 +118,8 @@ export class RowQueue extends KeyQueue {
 export class EndQueue {
   count = 0;
   /**
-   * How many entries without a row were deleted, and whether the planner has put off a delete. A standby's resync resets both when it
-   * starts.
+   * How many entries without a row were deleted, and whether the planner has put off a delete. A standby's resync resets both fields when
+   * it starts.
    */
   deletedExtras = 0;
   hasLeftovers = false;
@@ -160,11 +167,15 @@ export class EndQueue {
     }
   }
 
-  /** Whether the entry with this tuple may belong to a newer row by now. The kernel finds an entry by the tuples of both directions. */
+  /**
+   * Whether the queued delete has to be skipped, because the entry with this tuple may belong to a newer row by now. The kernel finds an
+   * entry by either of its tuples, so a row in the opposite direction counts too.
+   */
   #isOvertaken(flow: FlowFields): boolean {
     const { table } = this.#context;
     const [slot, opposite] = [table.findProbe(key.set(flow)), table.findOpposite(key)];
-    // On a standby that forwards, the new row's write replaces the entry in one send. A separate delete would leave its packets without one.
+    // Packets pass this standby, so the old entry stays until the new row's write replaces it in one send. After a separate delete, packets
+    // would find no entry for a moment.
     if (slot >= 0 && this.#context.isForwarding()) return true;
     if (slot >= 0 && (table.localFlags(slot) & (queued | inKernel)) !== queued) return true;
     return opposite >= 0 && (table.localFlags(opposite) & inKernel) !== 0;
@@ -177,8 +188,8 @@ export class EndQueue {
 }
 
 /**
- * Whether a MASTER that is not active yet leaves the row unwritten. A flow that has ended in its kernel must not return. And packets keep
- * its entries current, so of all updates it needs only a TCP close.
+ * Whether a MASTER that is not active yet leaves the row unwritten. A flow that has ended in its kernel must not return. And packets keep a
+ * MASTER's entries current, so the only update that it writes is a TCP close.
  */
 function masterSkips(flow: FlowFields, reason: number, flags: number): boolean {
   return (flags & destroyedHere) !== 0 || (reason === Reason.changed && !isClosingTcp(flow));

@@ -6,11 +6,11 @@ type Counted = Pick<KernelView, 'count' | 'countMax'>;
 const countAgeMs = 100;
 
 /**
- * Tracks the capacity of the kernel's conntrack table. A kernel that is nearly full gets no more copies, because each create beyond its
- * limit evicts another entry (rule K15). A node that had to leave flows out is not ready until a resync has written them all.
+ * Tracks the capacity of the kernel's conntrack table. In a full table, each new entry evicts another, so raftwall creates no replicated
+ * flows in a kernel that is nearly full (rule K15). A node that had to leave flows out is not ready until a resync has written them all.
  */
 export class Room {
-  /** How many rows were left out since the last resync that left none out. */
+  /** How many flows were not written for lack of capacity. A resync that leaves no flow out resets this to 0. */
   refused = 0;
   countedAtMs = Number.NEGATIVE_INFINITY;
   readonly #options: RoomOptions;
@@ -50,7 +50,7 @@ export class Room {
     return isFree;
   }
 
-  /** The not-ready reason for an operator if rows were left out, or null. */
+  /** The not-ready reason for an operator if flows were left out, or null. */
   get shortage(): string | null {
     if (this.refused === 0) return null;
     const { entriesMax } = this.#options;

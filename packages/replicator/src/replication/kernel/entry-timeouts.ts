@@ -23,14 +23,23 @@ const quietSecondsMax = 10_800;
 
 /** Timeouts that differ by less than this may differ only by rounding. */
 export const movedSecondsMin = 2;
-/** An established connection with less time left than this is about to expire: it is idle, and the kernel has seen only some of its packets. */
+/**
+ * An established connection with less time left than this is about to expire. That happens to an idle connection if this kernel sees only
+ * some of its packets, because the kernel then uses a timeout of minutes instead of days.
+ */
 export const expiringSeconds = 150;
 
-/** The protocols with short timeouts, for which `extensionSeconds` is a long enough extension. Established TCP is handled separately. */
+/**
+ * The protocols whose timeouts are so short that `extensionSeconds` is enough as their extension (see `EntryTimeouts`). Established TCP is
+ * handled separately.
+ */
 const shortLived: ReadonlySet<number> = new Set([Protocol.tcp, Protocol.icmp, Protocol.icmpv6]);
 const longLived: ReadonlySet<number> = new Set([Protocol.sctp, Protocol.dccp]);
 
-/** Extra time for a flow whose packets may pass a standby, because the standby reports a renewed timeout only at its next resync. */
+/**
+ * Extra time for the active node's entry of a flow whose packets may pass a standby. The standby reports such packets only at its next
+ * resync, and the entry must last until then.
+ */
 export const graceSeconds = 15;
 
 export type TimeoutOptions = Pick<
@@ -39,9 +48,10 @@ export type TimeoutOptions = Pick<
 >;
 
 /**
- * Computes the timeouts of kernel entries (rule K14). A standby sees no packets of a flow, so nothing renews its copy. The copy therefore
- * gets an *extension*: extra time beyond the flow's own timeout. When the node begins to see the packets, its entries are *rearmed*: they
- * get a normal timeout again.
+ * Computes the timeouts of kernel entries (rule K14). A *row* is a committed flow in the replicated table, and a *copy* is the kernel entry
+ * that raftwall creates for a replicated flow. A standby sees no packets, so nothing renews its copies. Each copy therefore gets an
+ * *extension*: extra time beyond the flow's own timeout. When the node begins to see the packets, its entries are *rearmed*: they get a
+ * normal timeout again.
  */
 export class EntryTimeouts {
   /**
@@ -60,7 +70,10 @@ export class EntryTimeouts {
     this.ofKernel = options;
   }
 
-  /** Timeout with which a standby injects the flow: at least what it has left, and long enough for a resync to renew it. */
+  /**
+   * The timeout with which a standby injects the flow: at least the flow's remaining time, and long enough to last until a resync renews
+   * the copy.
+   */
   timeoutSeconds(flow: FlowFields): number {
     const { tcpEstablishedSeconds } = this.ofKernel;
     if (this.outageSeconds !== null) {
@@ -73,8 +86,9 @@ export class EntryTimeouts {
   }
 
   /**
-   * The timeout for the copy of a closed connection that is not committed yet. It may never get a row, and so no delete, and must expire by
-   * itself. The flow's timeout may be that of an earlier closing state, so the kernel's timeout for the final state limits it.
+   * The timeout for the copy of a closed connection that is not committed yet. The connection may never get a row, and then no committed
+   * delete removes the copy, so the copy must expire by itself. The flow's timeout may still be that of an earlier closing state, so it is
+   * limited to the kernel's timeout for the final state.
    */
   closedSeconds({ tcpState, timeoutSeconds }: FlowFields): number {
     const { tcpCloseSeconds = Infinity, tcpTimeWaitSeconds = Infinity } = this.ofKernel;
@@ -84,7 +98,10 @@ export class EntryTimeouts {
     );
   }
 
-  /** The time that a stored flow had left. An established connection counts with its whole timeout, because its renewals are not logged. */
+  /**
+   * The time that a flow on disk had left when it was stored. The renewals of an established connection are not logged, so such a
+   * connection counts with its whole timeout.
+   */
   storedSeconds(row: FlowFields): number {
     return isEstablishedTcp(row) ? this.ofKernel.tcpEstablishedSeconds : this.ownSeconds(row);
   }
@@ -99,7 +116,10 @@ export class EntryTimeouts {
     return Math.max(this.#options.extensionSeconds, shortLived.has(protocol) ? 0 : 3 * own);
   }
 
-  /** Whether a standby has to renew the entry's timeout: half of its extension has run out, a packet has reset it, or the row has more left. */
+  /**
+   * Whether a standby has to renew the entry's timeout. It has to if half of the extension has run out, if a packet has replaced the
+   * extension by a normal timeout, or if the row has more time left than the entry.
+   */
   isDue(row: FlowFields, entry: FlowFields): boolean {
     if (isClosedTcp(entry)) return outlives(row, entry.timeoutSeconds);
     const wanted = Math.min(this.timeoutSeconds(row), this.#lengthOf(row));
@@ -112,12 +132,14 @@ export class EntryTimeouts {
    * have renewed it have passed another firewall since.
    */
   hasAgedTimeout(row: FlowFields, entry: FlowFields): boolean {
-    // The end of the handshake may have been committed after the VIP came.
+    // The entry is still in SYN_RECV with its short timeout, but the handshake may have ended through the former MASTER. Its end may have
+    // been committed only after this node got the VIP.
     if (isHalfOpenTcp(entry)) return isEstablishedTcp(row) || this.mayBeEstablished(row);
     if (!isTimed(entry) || this.isFixed(entry)) return false;
     if (!isEstablishedTcp(row) || !isEstablishedTcp(entry))
       return isRenewedElsewhere(row, entry.timeoutSeconds);
-    // Unacknowledged data shortens the timeout. If the entry is a copy, the acknowledgement has passed another firewall.
+    // The kernel shortens the timeout while data is unacknowledged. An entry that checks no TCP windows is a copy, so the acknowledgement
+    // has passed another firewall, and the short timeout is wrong.
     if (hasUnacknowledgedData(entry)) return !checksWindows(entry);
     const whole = this.ofKernel.tcpEstablishedSeconds - movedSecondsMin;
     return entry.timeoutSeconds < Math.min(whole, quietSecondsMax);
@@ -137,7 +159,7 @@ export class EntryTimeouts {
     return (entry.status & fixedTimeout) !== 0;
   }
 
-  /** Timeout of a flow on the node that sees its packets: what it has left, with some grace unless it is closing. */
+  /** The timeout for a rearmed entry: the flow's remaining time, but at least `rearmedSecondsMin` unless the flow is closing. */
   rearmedSeconds(flow: FlowFields, mayBeEstablished = this.mayBeEstablished(flow)): number {
     const { tcpEstablishedSeconds, udpStreamSeconds } = this.ofKernel;
     if (isEstablishedTcp(flow)) return tcpEstablishedSeconds;
@@ -150,29 +172,29 @@ export class EntryTimeouts {
     return Math.max(leftSeconds(flow), isClosing ? 1 : this.#options.rearmedSecondsMin);
   }
 
-  /** The time that the flow has left without an extension, from its row. If the row has no valid timeout, that of `rearmedSeconds`. */
+  /** The time that the flow has left without an extension, from its row. If the row has no valid timeout, `rearmedSeconds` is used. */
   ownSeconds(row: FlowFields): number {
     return isTimed(row) ? row.timeoutSeconds : this.rearmedSeconds(row);
   }
 
   /**
    * Whether the entry still has a standby's extension, because no packet has reset its timeout. An extension is renewed at half its length,
-   * so it shows as a long timeout. A long timeout that packets have set may be mistaken for one. That does little harm, because it is reset
-   * to the row's, which is about as long.
+   * so it always shows as a long timeout. A long timeout that packets have set may be mistaken for an extension. That does little harm: the
+   * entry then gets the row's timeout, which is about as long.
    */
   hasExtension(row: FlowFields, entry: FlowFields): boolean {
     if (!isTimed(entry) || this.isFixed(entry)) return false;
     if (isEstablishedTcp(entry)) return this.#isExtendedConnection(entry);
     if (isEstablishedTcp(row)) return false;
-    // No extension is that long. The entry was rearmed as a connection that may be established (see `hasAgedTimeout`).
+    // No extension lasts twice `extensionSeconds`. This entry was rearmed as a connection that may be established (see `hasAgedTimeout`).
     if (isHalfOpenTcp(entry) && entry.timeoutSeconds > 2 * this.#options.extensionSeconds)
       return false;
     return this.isExtended(entry) && entry.timeoutSeconds > this.rearmedSeconds(row);
   }
 
   /**
-   * Whether an established connection has an extension: it has more time left than the kernel's default. If packets have passed, the cause
-   * is a timeout policy instead.
+   * Whether an established connection has an extension: it has more time left than the kernel's default. If packets have passed the entry,
+   * such a long timeout comes from a timeout policy, and is no extension.
    */
   #isExtendedConnection(entry: FlowFields): boolean {
     return (
@@ -204,8 +226,9 @@ export class EntryTimeouts {
   }
 
   /**
-   * Whether the entry is an unused one of an earlier connection with the row's tuple: it is closed, or has another NAT port. A stray entry
-   * (see `isStray`) counts too.
+   * Whether the entry is left over from an earlier connection with the row's tuple: no packet has used the entry here, and it is closed or
+   * has another NAT port. A stray entry counts too: one that the flow's own packet has made while this kernel lacked the flow (see
+   * `isStray`).
    */
   isEarlierUse(entry: FlowFields, row: FlowFields): boolean {
     if (isStray(entry, row)) return true;
@@ -238,12 +261,15 @@ export class EntryTimeouts {
       : this.isExtended(entry);
   }
 
-  /** Whether an SCTP or DCCP entry has far more time left than its extension. Their own timeouts can be hours, so that shows a packet. */
+  /**
+   * Whether an SCTP or DCCP entry has far more time left than an extension gives. Only a packet can have set such a timeout, which can be
+   * hours for these protocols.
+   */
   outlastsExtension(entry: FlowFields): boolean {
     return longLived.has(entry.protocol) && entry.timeoutSeconds > 2 * this.#lengthOf(entry);
   }
 
-  /** Whether the entry's timeout differs so much from the row's that it has to be logged: by more than a quarter. */
+  /** Whether the entry's timeout has to be committed, because it differs from the row's by more than a quarter. */
   hasMoved(row: FlowFields, entry: FlowFields): boolean {
     if (isEstablishedTcp(row) || isEstablishedTcp(entry) || !isTimed(entry)) return false;
     const moved = Math.abs(entry.timeoutSeconds - leftSeconds(row));
@@ -261,8 +287,8 @@ export function isSuspectDestroy(flow: FlowFields, portId: number): boolean {
 }
 
 /**
- * Whether packets through another firewall have renewed the flow: its row has more time left than this kernel's entry. That holds only for
- * protocols without a close, such as UDP.
+ * Whether packets through another firewall have renewed the flow: its row has more time left than this kernel's entry. This is judged only
+ * for protocols without a close, such as UDP.
  */
 export function isRenewedElsewhere(row: FlowFields, entrySeconds = 0): boolean {
   return (
@@ -273,14 +299,14 @@ export function isRenewedElsewhere(row: FlowFields, entrySeconds = 0): boolean {
 }
 
 /**
- * Whether a closed connection's row has more time left than its entry, so that it may still be in use. A repeated FIN takes a half-closed
- * connection to TIME_WAIT, where its data still passes and renews it.
+ * Whether a closed connection's row has more time left than its entry. The connection may then still be in use: a repeated FIN takes a
+ * half-closed connection to TIME_WAIT, and in that state data still passes and renews the timeout.
  */
 export function outlives(closedRow: FlowFields, entrySeconds = 0): boolean {
   return leftSeconds(closedRow) - entrySeconds > movedSecondsMin;
 }
 
-/** Whether the flow has the timeout of established TCP. Its renewals are not committed. */
+/** Whether the flow has the timeout of established TCP. Renewals of that timeout are not committed. */
 export function isEstablishedTcp(flow: FlowFields): boolean {
   if (flow.protocol !== Protocol.tcp) return false;
   // The kernel reports neither state nor timeout of a flow in a flowtable. Only established connections get there.
@@ -288,7 +314,10 @@ export function isEstablishedTcp(flow: FlowFields): boolean {
   return isOffloaded(flow);
 }
 
-/** Whether the flow's remaining time is known. The row of a flow in a flowtable still has its timeout from before, which means nothing. */
+/**
+ * Whether the flow's remaining time is known. It is unknown in a flowtable: the row of such a flow still shows the timeout from before the
+ * flow was offloaded.
+ */
 export function isTimed(flow: FlowFields): boolean {
   return (flow.attributes & FlowAttribute.timeout) !== 0 && !isOffloaded(flow);
 }

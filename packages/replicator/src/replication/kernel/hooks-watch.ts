@@ -5,7 +5,7 @@ import type { HooksOptions } from '../../base/options.ts';
 import type { Clock, KernelHooks, KernelView, Logger } from '../../base/ports.ts';
 import type { KernelLack } from '../../cluster/role/state.ts';
 
-/** What the watch reads of the replicated table. */
+/** What the watch reads of the replicated table. Each committed flow is a row there, and `slot` is the row's number. */
 interface WatchedTable {
   has(slot: number): boolean;
   read(slot: number, into: FlowFields): void;
@@ -25,7 +25,7 @@ export interface HooksWatchDependencies {
 }
 
 const translated = ConntrackStatus.sourceNat | ConntrackStatus.destinationNat;
-/** How many rows one check reads in its search for examples. */
+/** How many rows one check reads while it searches for a row of each kind of flow (see `Example`). */
 const pageRows = 2_000;
 
 /**
@@ -43,8 +43,9 @@ interface Example {
 }
 
 /**
- * Checks that the kernel tracks connections and has NAT chains, as far as the table's flows need that. Otherwise its entries are useless,
- * and the node is not ready (rule K15). `nft flush ruleset`, for example, keeps the entries, and causes no conntrack event.
+ * Checks that the kernel tracks connections and has NAT chains, as far as the table's flows need them. If not, the kernel's conntrack
+ * entries are useless, and the node is not ready (rule K15). This has to be polled: `nft flush ruleset`, for example, keeps the entries and
+ * causes no conntrack event.
  */
 export class HooksWatch {
   /** Why the kernel does not forward packets, from the comparison with the other firewalls. */
@@ -61,7 +62,7 @@ export class HooksWatch {
   #answeredForMs = Number.NEGATIVE_INFINITY;
   /** The result of the last successful check; null before the first. */
   #hooks: KernelHooks | null = null;
-  /** When the rules were found missing. null: none are missing, or they were never loaded. */
+  /** When a check first found that the firewall's ruleset had vanished. null if the ruleset is there, or was never loaded. */
   #vanishedAtMs: number | null = null;
   #isLooking = false;
   #hasLooked = false;
@@ -94,12 +95,12 @@ export class HooksWatch {
     return this.#reportedLack ?? this.#lackOf(this.#examples);
   }
 
-  /** Like `lack`, but null while the rules may only be reloading. A MASTER uses it, so that it keeps the VIPs through a reload. */
+  /** Like `lack`, but null while the ruleset may only be reloading. A MASTER uses this getter, so that it keeps the VIPs through a reload. */
   get lastingLack(): KernelLack | null {
     return this.#isReloading && this.#reportedLack === null ? null : this.lack;
   }
 
-  /** What the kernel lacks for the flows of another table, judged by its first page. */
+  /** What the kernel lacks for the flows of another table, such as one stored on disk. Only the first `pageRows` rows are read. */
   lackFor(table: WatchedTable): KernelLack | null {
     const examples = this.#examples.map((it) => ({ ...it, slot: -1 }));
     table.forEachPage(0, pageRows, (slot) => this.#offer(table, slot, examples));
@@ -114,8 +115,8 @@ export class HooksWatch {
   }
 
   /**
-   * Whether the rules have vanished so recently that a reload may be running. Only a check that began after the deadline ends that time, so
-   * a stalled daemon does not act on an old result.
+   * Whether the ruleset has vanished so recently that a reload may be running. A reload has a time limit, and counts as failed only when a
+   * check that began after that limit still finds no rules. So a daemon that was stalled does not act on an old result.
    */
   get #isReloading(): boolean {
     if (this.#vanishedAtMs === null) return false;

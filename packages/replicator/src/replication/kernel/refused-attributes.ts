@@ -2,7 +2,7 @@ import { FlowAttribute } from '@raftwall/flow-table';
 import { ConntrackStatus } from '@raftwall/netlink/constants';
 import { Errno } from '../../base/ports.ts';
 
-/** A flow is still worth having without these. */
+/** The attributes that may be left out if the kernel refuses them. The flow is still useful without them. */
 const optional = ['master', 'helper', 'labels'] as const;
 
 /** What the kernel means by an errno (ctnetlink_create_conntrack): no such master, no such helper, no room for labels. */
@@ -36,8 +36,8 @@ export function namesOfRefused(attributes: number): readonly string[] {
 const sequenceAdjusted = ConntrackStatus.sequenceAdjust;
 
 /**
- * Whether the flow may be written to a kernel. A flow with sequence adjustment must not be without its offsets, because its packets would
- * get wrong sequence numbers (rule K13). Synproxy adjusts them too, and sets the same status bit.
+ * Whether the flow may be written to a kernel. A flow that has the status bit for sequence adjustment but no offsets may not, because its
+ * packets would get wrong sequence numbers (rule K13). Synproxy adjusts sequence numbers too, and sets the same bit.
  */
 export function isInjectable(flow: {
   readonly status: number;

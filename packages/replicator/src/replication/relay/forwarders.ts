@@ -16,7 +16,10 @@ type Context = Pick<
   'clock' | 'consensus' | 'counters' | 'group' | 'newId' | 'options' | 'state'
 >;
 
-/** Lets the active node of a group know which standbys forward its packets too. Such a standby regularly sends it an empty report. */
+/**
+ * Tracks, on the active node of a traffic group, which standbys forward packets of the group too. Such a standby regularly sends the active
+ * node a report without flows (`announce`).
+ */
 export class Forwarders {
   readonly members = new Set<string>();
   readonly #context: Context;
@@ -35,7 +38,8 @@ export class Forwarders {
   /**
    * Reports to the active node that this standby forwards packets.
    *
-   * @param result the `WriteResult` with which one of its flows has just lost a conflict, for the active node to count; 0 if none has
+   * @param result if a flow of this standby has just lost one of its tuples to another flow, the `WriteResult` of that conflict, which the
+   * active node counts; otherwise 0
    */
   announce(result = 0): void {
     const { state, consensus, clock, newId, group, options } = this.#context;

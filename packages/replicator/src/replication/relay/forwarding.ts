@@ -5,7 +5,7 @@ import type { GroupContext } from '../group-context.ts';
 interface Context
   extends Pick<GroupContext, 'clock' | 'group' | 'kernel' | 'options' | 'steering'> {
   readonly activity: Activity;
-  /** Whether this node is MASTER of another group, whose packets the kernel counts too. */
+  /** Whether this node is MASTER of another traffic group. The kernel's count of forwarded packets then includes that group's packets. */
   readonly isMasterBeside: (group: string) => boolean;
   readonly forwarders: { readonly isShared: boolean };
 }
@@ -19,7 +19,7 @@ export const quietMsMax = 600_000;
 export const latePacketsMs = 2_000;
 const countAgeMs = 250;
 
-/** Whether packets of a group pass this kernel although it is not the active node's. */
+/** Detects whether packets of a traffic group pass this firewall although its node is not the active one. */
 export class Forwarding {
   readonly #context: Context;
   readonly #isAsymmetric: boolean;
@@ -33,7 +33,8 @@ export class Forwarding {
     this.#context = context;
     this.#isAsymmetric = context.options.replication?.asymmetric ?? false;
     this.#movesVips = policyOf(context.options.vrrpMode).movesVips;
-    // Connections may have opened while the daemon was down, and be idle now.
+    // Connections may have opened through this firewall while the daemon was down, and be idle now. The count starts at 0, so that any
+    // packet that the kernel has ever forwarded makes the first check report forwarding.
     if (!this.#movesVips) this.#packets = 0;
   }
 
@@ -42,7 +43,7 @@ export class Forwarding {
     return this.#isAsymmetric || this.#context.steering() !== null || this.#hasPackets;
   }
 
-  /** As of the last check, packets pass here whose replies may pass another firewall. */
+  /** Whether, as of the last `check`, packets pass this firewall while their replies may pass another. */
   get isOnAsymmetricPath(): boolean {
     return this.#isAsymmetric && this.#hasPackets;
   }
@@ -57,7 +58,8 @@ export class Forwarding {
     const nowMs = clock.nowMs();
     if (this.#movesVips && activity.mastering) {
       this.#packets = undefined;
-      // Where standbys forward, this firewall keeps its traffic when the VIPs leave.
+      // If standbys forward too, the traffic does not follow the VIPs, and this firewall will still forward after they leave. So it counts
+      // as having just had a packet.
       this.#packetAtMs =
         forwarders.isShared && !this.#isAsymmetric ? nowMs : Number.NEGATIVE_INFINITY;
       this.#latePacketsUntilMs = nowMs + latePacketsMs;

@@ -33,9 +33,9 @@ interface Context
 }
 
 /**
- * With steering, all packets of a flow pass one firewall, its owner, which may be a standby. This class sends an owner's expectations, and
- * the deletes that other programs make there, to the active node. That node applies them to its own kernel and logs them. If a message is
- * lost, the owner's next resync reports the expectation again, or restores the flow.
+ * With steering, all packets of a flow pass one firewall, its owner, which may be a standby. On an owner, this class sends two kinds of
+ * changes to the active node: the kernel's expectations, and the deletes of flows by other programs. The active node applies them to its
+ * own kernel and logs them. If a message is lost, the owner's next resync reports the expectation again, or restores the flow.
  */
 export class OwnerChanges {
   readonly #context: Context;
@@ -52,7 +52,8 @@ export class OwnerChanges {
       this.#context.options.capture.foreignDeletes !== 'restore' &&
       this.#context.steering()?.isOwner;
     if (!isReported || this.#active === null) return false;
-    // The delete is encoded as a create, which has the reply tuple. By that the active node can tell the flow from the tuple's next one.
+    // The delete is encoded as a create, because only a create has the reply tuple. The active node needs that tuple to distinguish the
+    // flow from a later connection with the same original tuple.
     this.#next().create(entry);
     return true;
   }
@@ -63,13 +64,17 @@ export class OwnerChanges {
     const steering = this.#context.steering();
     if (steering === null) return false;
     const slot = table.find(flow);
-    // A flow without a row is too new to have come from another firewall.
+    // A flow that is not in the table yet is too new to have been replicated from another firewall, so its packets pass here.
     if (slot < 0) return true;
     table.read(slot, this.#row);
     return steering.ownerOf(this.#row)?.owner === this.#context.options.node;
   }
 
-  /** Sends the change to the active node if steering passes the expectation's master flow through this kernel. @returns whether it does */
+  /**
+   * Sends the change to the active node if steering passes the expectation's master flow through this kernel.
+   *
+   * @returns whether the change is sent
+   */
   reportExpectation(kind: number, expectation: ExpectationFields): boolean {
     if (!this.carries(expectation.master)) return false;
     if (kind === KernelEventKind.destroy) this.#next().unexpect(expectation);

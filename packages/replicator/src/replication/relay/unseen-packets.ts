@@ -13,9 +13,12 @@ import {
 } from '../kernel/entry-timeouts.ts';
 import type { Forwarders } from './forwarders.ts';
 
-/** The timeouts of an entry and its row are renewed one after the other, and may differ by this much. A larger difference shows a packet. */
+/**
+ * A kernel entry and its row, the committed flow in the table, are renewed one after the other, so their timeouts may differ by this much.
+ * A larger difference shows that a packet has changed the entry's timeout.
+ */
 const driftSecondsMax = 30;
-/** The next dump comes within this time. */
+/** The active node dumps its kernel again within this time. An entry with less time left could expire before that dump. */
 const dumpSecondsMax = 25;
 
 interface Context extends Pick<GroupContext, 'consensus' | 'table'> {
@@ -28,7 +31,9 @@ export class UnseenPackets {
   readonly #context: Context;
   readonly #hasLostReporter: boolean;
 
-  /** Each scan makes its own instance, which checks whether a forwarding standby has become unreachable since the last scan. */
+  /**
+   * Each resync makes its own instance, and so checks whether a standby that forwards packets has become unreachable since the last resync.
+   */
   constructor(context: Context, { members }: Forwarders) {
     const reachable = context.consensus.status().members.filter((it) => it.reachable);
     const lost = [...members].filter((id) => !reachable.some((it) => it.id === id));
@@ -46,8 +51,8 @@ export class UnseenPackets {
       noteKeptIdle(table, slot);
       applier.note('movedAway', slot);
     } else if (entry.protocol !== Protocol.udp || !(entry.status & ConntrackStatus.assured)) return;
-    // A standby reports a UDP stream's packets only at its next resync. If it has become unreachable, that report is lost, so the stream
-    // gets its whole timeout.
+    // A standby reports a UDP stream's packets only at its next resync. If a forwarding standby has become unreachable, such a report may
+    // never come, so the stream's entry gets its whole timeout again.
     else if (!this.#hasLostReporter || entry.timeoutSeconds >= seconds) {
       this.#awaitReport(slot, row, entry);
       return;
@@ -78,8 +83,8 @@ export class UnseenPackets {
   }
 
   /**
-   * A UDP stream's packet may pass a standby just before the entry expires here. Its NAT port must stay taken until that standby's next
-   * resync reports the packet. So the entry gets `graceSeconds` more, once after each packet.
+   * A UDP stream's packet may pass a standby just before the entry expires here. The stream's NAT port must stay taken until that standby's
+   * next resync reports the packet. So the entry gets `graceSeconds` more, once after each packet.
    */
   #awaitReport(slot: number, row: FlowFields, entry: FlowFields): void {
     const { table, capture, applier } = this.#context;

@@ -19,9 +19,9 @@ import { type DumpObserver, Scan, type ScanContext } from './scan.ts';
 import type { UnansweredFlows } from './unanswered-flows.ts';
 
 /**
- * Which timeouts the active node still has to reset. As a standby, it gave its copies extended timeouts. `all`: no complete resync has
- * reset them yet. `rest`: one has, but a second checks again, because a flow may have begun to close while its timeout was being set.
- * `none`: both are done.
+ * Which timeouts the active node still has to reset. As a standby it saw no packets, so it gave extended timeouts to its copies, the
+ * entries that raftwall has created. `all`: no complete resync has reset them yet. `rest`: one resync has, and a second checks again,
+ * because a flow may have begun to close while its timeout was being set. `none`: both resyncs are done.
  */
 export type Extensions = 'all' | 'rest' | 'none';
 
@@ -38,9 +38,15 @@ interface ActiveScanContext
 
 const foundMax = 4_096;
 
-/** The active node's resync. Its kernel is authoritative, so the differences go to the log. */
+/**
+ * The active node's resync. Its kernel is authoritative, so the differences go to the log, which updates the rows, the committed flows of
+ * the table.
+ */
 export class ActiveScan extends Scan<ActiveScanContext> {
-  /** The rows that the kernel has lost, and those with NAT to an address that did not move here. */
+  /**
+   * `#gone`: the rows whose entries the kernel no longer has. `#stranded`: the rows with NAT to an address that has stayed on another
+   * firewall, so that their replies cannot come here.
+   */
   readonly #gone = new FlowKeyList(this.context.options.resync.deletesMax);
   readonly #stranded = new FlowKeyList(this.context.options.resync.deletesMax);
 
@@ -98,8 +104,8 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     const { capture, unanswered, hasLostTraffic, hasGap } = this.context;
     unanswered.note(entry);
     if (isOutdated || capture.window.pendingKind(this.key)) return false;
-    // The VIPs have left this node. The entry is either a copy of the next MASTER's connection, which that node logs itself, or this node
-    // hands it over once it is a standby.
+    // The VIPs have left this node, so it does not log the entry. Either the entry is a copy of the next MASTER's connection, which that
+    // MASTER logs itself. Or this node reports the entry to the next active node, once it is a standby.
     if (hasLostTraffic() && !hasGap()) return false;
     if (!this.#isAdmitted(entry) || !capture.isDue(entry)) return false;
     if (isReplied(entry) && this.#found.length < foundMax)
@@ -110,15 +116,15 @@ export class ActiveScan extends Scan<ActiveScanContext> {
 
   /**
    * A row without an entry. A dump can skip entries, so the flow counts as ended only after a second miss or its DESTROY event. A flow that
-   * this kernel has never had is written to it instead, unless its row has expired.
+   * this kernel has never had is created in the kernel instead, unless its row has expired.
    */
   protected onMissing(slot: number, hasEvent: boolean): void {
     const { table, applier, room, capture, revoked } = this.context;
     const flags = table.localFlags(slot);
     if (hasEvent || capture.window.pendingKind(this.key.set(this.row)) === PendingKind.delete)
       return;
-    // The renewals of an established connection are not logged. So it may live although its row has expired, and be missing only because
-    // this kernel is full.
+    // The renewals of an established connection are not logged. So the connection may be alive although its row has expired, and may be
+    // missing here only because this kernel is full.
     const mayLive = (): boolean =>
       !this.#isOverdue || (room.shortage !== null && isEstablishedTcp(this.row));
     if (revoked.has(this.row)) this.#gone.add(this.row);
@@ -131,9 +137,9 @@ export class ActiveScan extends Scan<ActiveScanContext> {
   }
 
   /**
-   * A row outside the replication filter, which no event will delete. If the configured filter excludes it, it is deleted now. But a
-   * member's address may be a VIP that not every member knows as one yet. A flow with such an address may live on here, so its row is
-   * deleted only when it has expired and the kernel lacks it.
+   * A row outside the replication filter. Events of such flows are ignored, so only a resync can delete the row. If the configured filter
+   * excludes the flow, the row is deleted now. If a firewall's address excludes it, that address may really be a VIP that not every member
+   * knows as one yet, and the flow may go on here. So that row is deleted only when it has expired and the kernel lacks its entry.
    */
   protected override onOutsider(): void {
     const { domain } = this.context;
@@ -153,7 +159,10 @@ export class ActiveScan extends Scan<ActiveScanContext> {
     return isTimed(this.row) && this.row.timeoutSeconds === 0;
   }
 
-  /** Whether an entry without a row is to be replicated. A closed or unreplied flow is, only if a later packet has renewed its timeout. */
+  /**
+   * Whether an entry without a row is to be replicated. A closed or unreplied flow is replicated only if a later packet has renewed its
+   * timeout.
+   */
   #isAdmitted(entry: FlowFields): boolean {
     const { deadlines, closedDeadlines, clock, admission } = this.context;
     const expires = isClosedTcp(entry) && !this.context.applier.timeouts.isExtended(entry);

@@ -1,12 +1,16 @@
 import type { FlowKeyProbe } from '@raftwall/flow-table';
 
-/** A deadline that moves by less than this shows no packet. The cause may be rounding, or a page of a dump that waited for the event loop. */
+/**
+ * If a flow's time of expiry, its deadline, moves by less than this, that does not prove a packet. The cause may be rounding, or a page of
+ * a dump that waited for the event loop.
+ */
 const movedSecondsMin = 3;
 
 /**
- * Remembers when flows without a row were going to expire, as of an earlier dump or event. A later deadline shows a further packet. That
- * distinguishes a one-way stream, which is replicated, from the single packets of a flood (rule K4). Each hash has one slot, and a
- * collision overwrites it. So a flood takes no extra memory, and a lasting flow gets a new chance in every dump.
+ * Remembers when flows that are not replicated yet were going to expire, as of an earlier dump or event. A later deadline shows a further
+ * packet. That distinguishes a one-way stream, which is replicated, from the single packets of a flood (rule K4). Each hash has one slot,
+ * and a colliding flow overwrites the slot. So a flood takes no extra memory. A stream whose slot was overwritten is noted again at the
+ * next dump.
  */
 export class DeadlineMemory {
   readonly #mask: number;
@@ -21,8 +25,8 @@ export class DeadlineMemory {
   }
 
   /**
-   * Whether the flow now expires later than its remembered deadline. That deadline is kept until it has moved by `movedSecondsMin` or has
-   * passed. Otherwise frequent dumps would each see only a small move, and never detect the packets.
+   * Whether the flow now expires later than its remembered deadline. The remembered deadline is replaced only once it has passed, or the
+   * flow's deadline is `movedSecondsMin` later. Otherwise frequent dumps would each see only a small move, and never detect the packets.
    */
   hasMoved(probe: FlowKeyProbe, nowMs: number, timeoutSeconds: number): boolean {
     const place = probe.hash & this.#mask;

@@ -25,9 +25,9 @@ export interface Difference {
   readonly kind: DifferenceKind;
   /** `DifferingPart` bits that differ; 0 unless `different`. */
   readonly attributes: number;
-  /** The flow as the compared side has it. If it is `missing` there, as the other side has it. */
+  /** The flow as the compared side has it. For the kind `missing`, the flow as the other side has it. */
   readonly flow: FlowRecord;
-  /** The key of the flow's expectation that differs. It is not encoded. */
+  /** If one of the flow's expectations differs, that expectation's key. `encode` leaves this field out. */
   readonly expectation?: string | undefined;
 }
 
@@ -68,7 +68,10 @@ export class DifferenceList {
     this.named.push(...other.named.slice(0, this.#namedMax - this.named.length));
   }
 
-  /** The differences whose flows also differed in `earlier`. If either list has more differences than it names, all are returned. */
+  /**
+   * The differences whose flows also differed in `earlier`. If either list has counted more differences than it keeps in `named`, the lists
+   * cannot be matched, and all differences of this list are returned.
+   */
   lasting(earlier: DifferenceList, namedMax: number): DifferenceList {
     const lasting = new DifferenceList(namedMax);
     if (this.named.length < this.count || earlier.named.length < earlier.count) {

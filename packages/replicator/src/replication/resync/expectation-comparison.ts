@@ -30,10 +30,16 @@ interface Context
   readonly ownerChanges: OwnerChanges;
 }
 
-/** Limits the events that are remembered during one dump. A further event may cause a wrong repair, which the next comparison corrects. */
+/**
+ * Limits the events that are remembered during one dump. An event beyond the limit may cause a wrong repair, which the next comparison
+ * corrects.
+ */
 const touchedMax = 65_536;
 
-/** One expectation that differs between the table (`row`) and the kernel (`entry`). If one side lacks it, both are the other side's record. */
+/**
+ * One expectation that differs between the table (`row`) and the kernel (`entry`). If one side lacks the expectation, both fields hold the
+ * other side's.
+ */
 interface Finding {
   readonly difference: ExpectationDifference;
   readonly row: ExpectationRecord;
@@ -41,8 +47,8 @@ interface Finding {
 }
 
 /**
- * Compares the kernel's expectations with the table's, and repairs the side that is not authoritative. An expectation that has a commit or
- * an event during the dump is skipped.
+ * Compares the kernel's expectations with the table's, and repairs the side that is not authoritative. A *row* is a committed expectation
+ * or flow. An expectation that has a commit or an event during the dump is skipped.
  */
 export class ExpectationComparison {
   readonly poll: ExpectationPoll;
@@ -58,15 +64,15 @@ export class ExpectationComparison {
     this.poll = new ExpectationPoll(context, () => this.#reportUnlogged());
   }
 
-  /** A commit has added or changed the expectation. @param row the table's own record, not a copy */
+  /** A commit has added or changed the expectation. @param row the table's own object, because `#loggedAtMs` finds it by identity */
   onLogged(row: ExpectationFields): void {
     this.#loggedAtMs.set(row, this.#context.clock.nowMs());
     if (this.#isAwaited(row)) this.poll.request();
   }
 
   /**
-   * The commit that creates a flow clears its expectations in the table. But a flow is logged only at its first reply, and its request may
-   * have made expectations before that. A poll finds them again.
+   * The commit that creates a flow removes that flow's expectations from the table. But a flow is logged only at its first reply, and its
+   * helper may have made expectations before then. A poll finds those in the kernel and logs them again.
    */
   onFlowCreated(slot: number): void {
     const { table } = this.#context;
@@ -80,7 +86,10 @@ export class ExpectationComparison {
       if (keys.size < touchedMax) keys.add(expectationKey(expectation));
   }
 
-  /** @param truth the authoritative side when the resync began. If that has changed by the end of the dump, nothing is repaired. */
+  /**
+   * @param truth the authoritative side when the resync began. If the authoritative side has changed by the end of the dump, nothing is
+   * repaired.
+   */
   async run(truth: 'kernel' | 'table'): Promise<void> {
     const { applier, capture } = this.#context;
     const findings = await this.#compare();
@@ -93,12 +102,12 @@ export class ExpectationComparison {
     if (this.#hasAwaited) this.poll.request();
   }
 
-  /** Adds each expectation that differs to the list, as a difference of its master. */
+  /** Adds each expectation that differs to the list, as a difference of its master flow. */
   async inspect(list: DifferenceList): Promise<void> {
     const { truth } = this.#context.applier;
     if (truth === null) return;
     for (const { difference, row } of await this.#compare()) {
-      // Helpers change timeouts without an event, and the next resync reports that.
+      // A helper changes timeouts without an event, and the next resync reports the new timeout. So such a difference is not listed.
       if (difference === 'longer' || (difference === 'shorter' && truth === 'kernel')) continue;
       if (difference === 'missing' && mayHaveExpired(row)) continue;
       if (this.#ownerOf(row.master) === 'own') list.addExpectation(this.#flow, expectationKey(row));
@@ -173,7 +182,7 @@ export class ExpectationComparison {
     return new Map(Array.from(expectations.values(), (it) => [expectationKey(it), it]));
   }
 
-  /** A copy with the time that remains now. */
+  /** A copy of the row whose timeout is reduced by the time since its commit. */
   #aged(row: ExpectationRecord): ExpectationRecord {
     const nowMs = this.#context.clock.nowMs();
     if (!this.#loggedAtMs.has(row)) this.#loggedAtMs.set(row, nowMs);
@@ -182,7 +191,10 @@ export class ExpectationComparison {
     return Object.assign(new ExpectationRecord().copyFrom(row), { timeoutSeconds });
   }
 
-  /** Whether the master flow is in this traffic group or another; null if the table lacks it. It leaves the flow's row in `#flow`. */
+  /**
+   * Whether the master flow is in this traffic group or another; null if the table lacks it. As a side effect, the flow's row is read into
+   * `#flow`.
+   */
   #ownerOf(master: FlowKeyFields): 'own' | 'other' | null {
     const { table, selectors, group } = this.#context;
     const slot = table.find(master);

@@ -3,7 +3,10 @@ import type { NodeContext } from '../../cluster/log/node-context.ts';
 
 const pauseMsMin = 20;
 const pauseMsMax = 1_000;
-/** The pause between polls grows with this multiple of the last poll's duration, and with this fraction of the time since the last request. */
+/**
+ * The pause between two polls grows with the last poll's duration times this factor. It is also at least the time since the last `request`
+ * divided by this factor, up to `pauseMsMax`.
+ */
 const pauseFactor = 10;
 
 /**

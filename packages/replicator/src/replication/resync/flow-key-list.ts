@@ -1,7 +1,7 @@
 import { type FlowFields, FlowKeyProbe, FlowRecord, PROBE_WORDS_MAX } from '@raftwall/flow-table';
 import { KeyQueue } from '../flows/key-queue.ts';
 
-/** The keys of the flows that a resync has collected, up to a limit. The next resync finds the flows beyond it. */
+/** The keys of the flows that a resync has collected, up to a limit. Flows that do not fit are left to the next resync. */
 export class FlowKeyList {
   readonly #flowsMax: number;
   readonly #queue: KeyQueue;

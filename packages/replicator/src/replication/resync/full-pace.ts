@@ -3,7 +3,7 @@ import type { GroupContext } from '../group-context.ts';
 import type { Scan, Truth } from './scan.ts';
 
 const pauseSecondsMax = 600;
-/** A look-up costs as much as so many entries of a dump. */
+/** One look-up costs as much as reading this many entries in a dump. */
 const lookupCost = 3;
 /** While no flow changes, the pause between two full resyncs is this many times as long. */
 const pausesAtRest = 6;
@@ -11,13 +11,19 @@ const restPollMs = 1_000;
 
 type Context = Pick<GroupContext, 'clock' | 'counters' | 'kernel' | 'options'>;
 
-/** Decides whether a periodic resync reads the whole kernel. With a large table, most only check the flows that are near their deadline. */
+/**
+ * Decides whether a periodic resync is a *full* one, which dumps the whole kernel. With a large table, most resyncs only look up the flows
+ * that are near their expiry.
+ */
 export class FullPace {
   readonly #context: Context;
   #dueMs = 0;
   #dropsSeen = 0;
   #isFullRequired = false;
-  /** Until this time, a full resync is put off as long as `#changes` is still `#changesSeen`, its value at the start of the last one. */
+  /**
+   * Until this time, the next full resync is put off while nothing has changed: while `#changes` equals `#changesSeen`, which was taken
+   * when the last full resync began.
+   */
   #restUntilMs = 0;
   #changesSeen = '';
 
@@ -33,19 +39,22 @@ export class FullPace {
     return nowMs >= this.#dueMs || this.#drops !== this.#dropsSeen;
   }
 
-  /** The kernel may differ from the table in any flow. */
+  /** Makes the next resync a full one, because the kernel may differ from the table in any flow. */
   requireFull(): void {
     this.#dueMs = this.#restUntilMs = 0;
     this.#isFullRequired = true;
   }
 
-  /** A full resync begins. It may miss later changes and drops, so those count toward the next one. */
+  /** A full resync begins. It may miss changes and drops (`#drops`) that happen from now on, so those are reasons for another full resync. */
   begin(): void {
     [this.#dueMs, this.#isFullRequired, this.#dropsSeen] = [0, false, this.#drops];
     [this.#restUntilMs, this.#changesSeen] = [0, this.#changes];
   }
 
-  /** Plans the next full resync after one has ended. It stays due at once if this one found unexpected flows, or look-ups would cost more. */
+  /**
+   * A full resync has ended, and this sets the time of the next. There is no pause if `scan` found unexpected flows, or if so many flows
+   * are near their expiry that their look-ups would cost more than a dump.
+   */
   plan(scan: Scan, truth: Truth): void {
     const { clock, options, kernel } = this.#context;
     const { entries } = scan.progress;
@@ -76,7 +85,7 @@ export class FullPace {
     return JSON.stringify([events, operationsApplied, earlyCopies, kernel.count()]);
   }
 
-  /** How many flows or messages have been dropped so far. Only a full resync finds their flows. */
+  /** How many flows or messages have been dropped so far. Only a full resync finds the flows that are missing as a result. */
   get #drops(): number {
     const { tableFull, malformedMessages, relayDropped } = this.#context.counters;
     return tableFull + malformedMessages + relayDropped;

@@ -12,26 +12,34 @@ import { DifferenceKind, DifferenceList } from './difference-list.ts';
 import { Scan, type ScanContext } from './scan.ts';
 
 interface Context extends ScanContext, Pick<GroupContext, 'tenure'> {
-  /** Whether the scan also resets the extended timeouts of copies. A MASTER that cannot become active still needs normal timeouts. */
+  /**
+   * Whether the scan also resets the extended timeouts that this node gave its entries as a standby. A MASTER that cannot become active
+   * still needs normal timeouts.
+   */
   readonly endsExtensions: boolean;
 }
 
 /** Limits the differences that are kept with their flows. Further ones are only counted. */
 const foundMax = 4_000;
 
-/** A scan that repairs neither side. It lists the differences for `verify`, and notes the rows that the kernel lacks for a promotion. */
+/**
+ * A scan that repairs neither the kernel nor the table. It lists their differences for `verify`. It also flags the rows (committed flows)
+ * that the kernel lacks, so that a new MASTER's `Promotion` can write them.
+ */
 export class Inspection extends Scan<Context> {
   readonly found = new DifferenceList(foundMax);
 
   protected onPair(slot: number, entry: FlowFields, isOutdated: boolean): void {
     const { table, applier, endsExtensions } = this.context;
     const [{ timeouts }, { row }] = [applier, this];
-    // Whether the entry is of another connection than the row. A stray entry (see `isStray`) counts even if it has had an event during the
-    // dump. A recent SYN does not, because it may begin the tuple's next connection.
+    // Whether the entry is of another connection than the row. If the flow has changed during the dump (`isOutdated`), only a stray entry
+    // counts: one that a packet has made while this kernel lacked the flow (see `isStray`). An entry in SYN_SENT then does not count,
+    // because it may begin the tuple's next connection.
     const isOther = isOutdated
       ? isStray(entry, row) && stageOf(entry) !== TcpState.synSent
       : timeouts.isEarlierUse(entry, row) || !sameReply(entry, row);
-    // If this MASTER's kernel has had the row's connection, the other entry is the later one, and the row must not be written over it.
+    // The row is flagged as absent, so that it is written over the other connection's entry. But if the row's connection has already ended
+    // in this MASTER's kernel, the entry is of a later connection, and must stay.
     if (isOther && !this.#hasLeft(this.flagsBefore)) noteAbsent(table, slot);
     // In a split brain, some of the packets pass the other MASTER, so the entry needs `be_liberal`.
     if (endsExtensions && checksWindows(entry)) applier.note('movedAway', slot);
@@ -61,7 +69,7 @@ export class Inspection extends Scan<Context> {
   protected onMissing(slot: number, hasEvent: boolean): void {
     const { table, applier } = this.context;
     // An event during the dump usually means that the kernel has the flow after all. But on a MASTER the event may be of a stray entry, so
-    // the row still counts as missing. If that is wrong, the promotion's create just fails.
+    // the row still counts as missing. If the kernel does have the flow, the promotion's attempt to create it fails, which does no harm.
     const mayBeStray = applier.mode === 'addOnly' && this.row.protocol !== Protocol.tcp;
     if ((hasEvent && !mayBeStray) || this.#hasEnded(this.row)) return;
     this.counts.created += 1;
@@ -77,7 +85,10 @@ export class Inspection extends Scan<Context> {
     return wasInKernel && !(flags & RowFlag.needsRestore) && this.context.tenure.hasEnded(this.row);
   }
 
-  /** Whether the flow is a closed connection that may have expired here. Each kernel expires those at its own time, which is no difference. */
+  /**
+   * Whether the flow is a closed connection that may have expired here. Each kernel expires closed connections at its own time, so a
+   * missing one does not count as a difference.
+   */
   #hasEnded(flow: FlowFields): boolean {
     return isClosedTcp(flow) && (this.context.isShared || !outlives(flow));
   }

@@ -30,8 +30,9 @@ interface Context
 const sliceMs = 5;
 
 /**
- * Prepares a new MASTER's kernel to become authoritative: it first gets every row that it has not had yet (rule K8). Otherwise the active
- * node's resync could delete those rows. That begins the kernel's `Tenure`.
+ * Prepares a new MASTER's kernel to become authoritative. The kernel first gets every row (committed flow of the table) that it has not had
+ * yet (rule K8). Otherwise this node's first resync as the active node could delete those rows. The filled kernel begins a *tenure*: until
+ * the traffic leaves, a flow that the kernel had and now lacks counts as ended (see `Tenure`).
  */
 export class Promotion {
   readonly #context: Context;
@@ -43,8 +44,8 @@ export class Promotion {
   }
 
   /**
-   * A snapshot is about to replace the table, and does not show which rows the log has deleted. Those have to leave the kernel too, so
-   * every old row is passed to `onRemoved`. The applier checks each delete against the new table before it sends it.
+   * A snapshot is about to replace the table, and does not show which rows the log has deleted. The entries of those rows have to leave the
+   * kernel too, so every old row is passed to `onRemoved`. The applier checks each delete against the new table before it sends it.
    */
   forgetTable(onRemoved: (row: FlowFields) => void): Promise<void> {
     this.forget();
@@ -54,7 +55,10 @@ export class Promotion {
     });
   }
 
-  /** The traffic has left this node, so its entries get `be_liberal`. Their TCP windows go stale, and returning packets would be INVALID. */
+  /**
+   * The traffic has left this node, so the TCP windows of its entries go stale, and packets that return here would be INVALID. The entries
+   * therefore get `be_liberal`.
+   */
   onDemoted(): Promise<void> {
     const { table, applier } = this.#context;
     return this.#visitRows((slot) => {
@@ -70,7 +74,7 @@ export class Promotion {
     this.#context.resync.flags = 'stale';
   }
 
-  /** Writes the missing rows to the kernel. This node owns the epoch, and is about to start capture. */
+  /** Writes the missing rows to the kernel. The log has made this node the active node, and capture starts afterwards. */
   async run(): Promise<void> {
     const { applier, tenure } = this.#context;
     const isSameMode = applier.watchMode();
@@ -80,8 +84,8 @@ export class Promotion {
   }
 
   /**
-   * A MASTER that cannot become active still needs the flows that its kernel lacks. Call it only after a heartbeat of another active node:
-   * a flow that no kernel has must not return.
+   * Writes the missing rows on a MASTER that cannot become active, and still needs the flows. Call this only after a heartbeat of another
+   * active node has confirmed the table. An outdated table could bring back flows that no kernel has any more.
    */
   async fill(): Promise<void> {
     const { applier, tenure, logger, appliedIndex, replayedUntil, isMaster } = this.#context;
@@ -99,17 +103,19 @@ export class Promotion {
     this.#isFilling = false;
   }
 
-  /** Keeps the tenure in step with the kernel. Call it after each step of the role. */
+  /** Keeps the tenure in step with the kernel. Call this after each step of the role's state machine. */
   check(): void {
     const { applier, capture, tenure, hasGap, isMaster } = this.#context;
     if (applier.mode === 'standby') tenure.end();
     else if (applier.mode === 'addOnly') this.#advance(applier.kernelIndex);
     else if (applier.mode === 'active' && !hasGap() && !capture.destroys.lostAddresses.hasVip) {
-      // A split brain is over, and the resync has settled its differences. So a tenure without a rival begins.
+      // Another node was active during this tenure, but that split brain is over, and the resync has repaired its differences. The tenure
+      // ends here, and the next statement begins one in which no other node has been active.
       if (tenure.isOwnEpoch && !tenure.isUnrivaled && isMaster()) tenure.end();
       // A tenure also begins again here if the loss of one of several VIPs has ended it, and the traffic has stayed.
       if (!tenure.isRunning && isMaster()) tenure.prepare(true)();
-      // The tenure covers this node's own batches anyway. So its index, which is stored on disk, advances only once and not for each batch.
+      // The tenure's `filledIndex` is stored on disk. It is advanced only once here, and not at each commit, because the tenure counts the
+      // flows that this node logs itself as known to the kernel anyway.
       if (!tenure.covers(tenure.record?.sinceIndex ?? 0)) this.#advance(applier.kernelIndex);
     }
   }
@@ -124,8 +130,8 @@ export class Promotion {
     const { applier, resync, tenure } = this.#context;
     const isSameMode = applier.watchMode();
     const beginTenure = tenure.prepare(ownsEpoch);
-    // The flows that the kernel destroyed with a VIP are restored first. A dump can take seconds, in which new flows could take their NAT
-    // ports.
+    // The flows that the kernel destroyed with a VIP are restored first. The dump that follows can take seconds, and meanwhile new flows
+    // could take the NAT ports of the destroyed ones.
     if (resync.flags !== 'current') await this.#visitRows((slot) => this.#restoreMarked(slot));
     await this.#compare();
     await this.#visitRows((slot) => this.#prepare(slot));

@@ -23,27 +23,27 @@ interface Context
 }
 
 /**
- * The active node pauses for at most this many of its intervals. An interval is a third of the shortest conntrack timeout, so a renewal is
- * still seen before that runs out.
+ * The active node's pause between two resyncs is at most this many times `activeIntervalMs`. That interval is at most about a third of the
+ * shortest conntrack timeout, so a resync sees that packets have renewed a flow before its old timeout runs out.
  */
 const activePausesMax = 2;
 
 /**
- * A standby that forwards resyncs this many times per UDP stream timeout. It must report a stream's keepalive before the active node lets
- * the stream expire and gives its NAT port away.
+ * A standby that forwards resyncs this many times per UDP stream timeout. The standby must report a stream's keepalive before the active
+ * node lets the stream expire and gives its NAT port away.
  */
 const reportsPerTimeout = 5;
 /** The least pause before a resync that retries the flows for which the kernel had no capacity. */
 const roomIntervalMs = 1_000;
 
-/** The least pause between two resyncs. One may request the next, and with a small table they would otherwise run in a busy loop. */
+/** The least pause between two resyncs. A resync may request the next one, and with a small table they would otherwise run in a busy loop. */
 const pauseMsMin = 50;
 
 /** Decides when a resync runs: after each incident that may have made the kernel and the table differ, and periodically in the background. */
 export class ResyncSchedule {
   readonly #context: Context;
   #lastMs = 0;
-  /** Since when the node has been MASTER without being active, or null. Infinite once the reset of its extended timeouts has been started. */
+  /** Since when the node has been MASTER without being active, or null. Infinite once `#endExtensions` has started its resync. */
   #forwardingSinceMs: number | null = null;
   /** The reason of a resync that is due after the pause; null if none is. */
   #due: string | null = null;
@@ -84,7 +84,8 @@ export class ResyncSchedule {
       );
     } else if (this.#due !== null && sinceMs >= this.#pauseMs) this.request(this.#due);
     else if (sinceMs >= roomIntervalMs && room.refused && room.capacity) this.request('room');
-    // Entries without a row are deleted as soon as that is allowed. If this node took over first, it would log those ended flows again.
+    // A standby's kernel may have entries of ended flows that the table lacks. They are deleted as soon as that is allowed, because this
+    // node would log them again if it became active first.
     else if (this.#isCleaningDue) this.request('cleaning');
   }
 
@@ -95,8 +96,9 @@ export class ResyncSchedule {
   }
 
   /**
-   * Resets the extended timeouts of a MASTER that has not become active within `rearmAfterMasterMs`, as without a quorum. Its kernel sees
-   * the packets, so it needs no extension.
+   * A standby sees no packets, so it gives its entries extended timeouts, and resets them when it becomes active. This resets them on a
+   * MASTER that has not become active within `rearmAfterMasterMs`, as without a quorum. Its kernel sees the packets, so normal timeouts are
+   * enough.
    */
   #endExtensions(isMaster: boolean): void {
     const { applier, clock, resync, logger, options } = this.#context;
@@ -115,7 +117,7 @@ export class ResyncSchedule {
 
   /**
    * Whether the periodic resync is due. The active node resyncs more often, because it must log a renewed timeout before the old one runs
-   * out on the other nodes. If no flow is near its expiry and no event has come, it resyncs as rarely as a standby.
+   * out on the other nodes. If no flow is near its expiry and no event has come, the active node resyncs as rarely as a standby.
    */
   #isBackgroundDue(sinceMs: number): boolean {
     const { intervalMs, activeIntervalMs, unfinishedIntervalMs } = this.#context.options.resync;
@@ -137,7 +139,9 @@ export class ResyncSchedule {
     return (sinceMs >= intervalMs && resync.needsDump) || !resync.isAtRest;
   }
 
-  /** The pause after a resync. It is a multiple of that resync's duration, so that resyncs take little CPU, but at most `intervalMs`. */
+  /**
+   * The pause after a resync. The pause is a multiple of that resync's duration, so that resyncs take little CPU, but at most `intervalMs`.
+   */
   get #pauseMs(): number {
     const { intervalMs, pausePerRound } = this.#context.options.resync;
     const { last } = this.#context.resync;

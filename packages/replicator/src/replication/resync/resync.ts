@@ -26,7 +26,7 @@ export interface ResyncResult extends ResyncCounts {
   readonly truth: Truth;
   /** Whether repairs are left for the next resync. */
   readonly isUnfinished: boolean;
-  /** Whether the kernel has entries without a row that may not be deleted yet. */
+  /** Whether the kernel has entries that may not be deleted yet, although they have no row (no committed flow in the table). */
   readonly isUnclean: boolean;
   /** Only from an `Inspection`: the differences that it has found. */
   readonly found?: DifferenceList;
@@ -63,7 +63,7 @@ interface Context
   > {
   readonly applier: Applier;
   readonly capture: Capture;
-  /** The scans of all traffic groups run one at a time, because they mark the same rows. */
+  /** The scans of all traffic groups run one at a time, because each walks the whole table and changes the same flags of its rows. */
   readonly rounds: Turns;
   readonly expectations: ExpectationComparison;
   readonly forwarders: Forwarders;
@@ -74,7 +74,8 @@ interface Context
 
 /**
  * `repair` is a resync with a full dump, and `partial` one that only looks up some flows. The others run an `Inspection`: `inspect` only
- * notes the differences, and `endExtensions` also resets the extended timeouts of copies.
+ * notes the differences, and `endExtensions` also gives normal timeouts to the copies. A copy is an entry that raftwall has created, and on
+ * a standby it has an extended timeout.
  */
 export type Purpose = 'repair' | 'partial' | 'inspect' | 'endExtensions';
 
@@ -89,16 +90,22 @@ const countPollMs = 700;
 export class Resync {
   /** How often kernel events were lost. The daemon's start counts as one loss. */
   losses = 1;
-  /** How many of the `losses` a complete resync has made up for. While it is lower, the kernel may have flows that raftwall does not know. */
+  /**
+   * How many of the `losses` a complete resync has made up for. While this is below `losses`, the kernel may have flows that raftwall does
+   * not know.
+   */
   resyncedLosses = 0;
   wasMaster = false;
   /**
-   * Whether the rows' flags (`RowFlag`) show which flows the kernel has. They are `current` after a complete scan, unless they were
-   * declared `stale` again while it was `scanning`.
+   * Whether the rows' flags (`RowFlag`) show which flows the kernel has. A full scan changes `stale` to `scanning` when it begins, and
+   * `scanning` to `current` when it is complete. So flags that are declared `stale` during a scan stay `stale`.
    */
   flags: 'stale' | 'scanning' | 'current' = 'stale';
   last: ResyncResult | null = null;
-  /** Whether the last resync found unused copies without a row that it was not yet allowed to delete. */
+  /**
+   * Whether the last resync had to leave copies in the kernel that have no row and that no packet has used. It was not yet allowed to
+   * delete them.
+   */
   hasCopiesLeft = false;
   /** The progress of the running scan, until its repairs are done; null while none runs. */
   progress: (Scan['progress'] & { readonly reason: string }) | null = null;
@@ -121,8 +128,8 @@ export class Resync {
   #enqueued = 0;
   #hasEvents = false;
   /**
-   * The number of kernel entries at the start of the last resync. null unless that found no entry without a row, and no row near its
-   * expiry.
+   * The number of kernel entries at the start of the last resync, for `isAtRest`. null if that resync found an entry without a row or a row
+   * near its expiry, or was not the active node's.
    */
   #restingCount: number | null = null;
   #countedAtMs = 0;
@@ -136,7 +143,7 @@ export class Resync {
 
   /**
    * Whether the next periodic resync needs a full dump, and not only look-ups. One case is that packets pass several firewalls: only a dump
-   * then shows which connections this one carries.
+   * then shows which connections pass this firewall.
    */
   get needsDump(): boolean {
     const { applier, forwarders, isForwarding, hasGap } = this.#context;
@@ -153,15 +160,16 @@ export class Resync {
     if (this.#hasEvents || this.#restingCount === null) return false;
     const { clock, kernel } = this.#context;
     if (clock.nowMs() - this.#countedAtMs < countPollMs) return true;
-    // A rule may have switched off the events of some entries, so the number of entries is checked too.
+    // A firewall rule may have switched off the events of some entries, so the number of entries is checked too.
     if (this.#restingCount !== kernel.count()) return false;
     this.#countedAtMs = clock.nowMs();
     return true;
   }
 
   /**
-   * Keeps the first resync after a start from reporting entries without a row to the active node. Call it when a snapshot arrives. That
-   * hides which flows were closed or deleted while raftwalld was down, so the report could bring those back.
+   * Call this when a snapshot arrives. A standby's first resync after a start normally reports the entries without a row to the active
+   * node. But a snapshot does not show which flows were closed or deleted while raftwalld was down, so the report could bring those flows
+   * back. It is therefore left out.
    */
   forgoHandOver(): void {
     if (this.resyncedLosses > 0) return;
@@ -189,7 +197,7 @@ export class Resync {
   }
 
   /**
-   * Runs a round after the running one. Callers that ask for the same purpose before it has begun share it.
+   * Runs a round after the running one. If a round of the same purpose is already waiting to begin, the caller gets that round's result.
    *
    * @returns the round's result, or null if neither side may be repaired now
    */
@@ -245,7 +253,7 @@ export class Resync {
       this.last = result;
       this.hasCopiesLeft = scan.hasCopiesLeft;
       reportResync(this.#context, result);
-      // A flow that is created again has lost its expectations.
+      // Expectations are compared after the flows, because an entry that the scan has created again has lost its expectations.
       await this.#context.expectations.run(truth);
       await applier.drained();
       if (truth === 'kernel' && !isOver() && scan.extras + scan.nearRows === 0)

@@ -19,12 +19,12 @@ import type { GroupContext } from '../group-context.ts';
 import type { Applier } from '../inject/applier.ts';
 import { FlowKeyList } from './flow-key-list.ts';
 
-/** The authoritative side: the active node's `kernel`, a standby's `table`, or `none` if differences are only noted. */
+/** The authoritative side of a resync: the active node's `kernel`, a standby's `table`, or `none` if differences are only noted. */
 export type Truth = 'kernel' | 'table' | 'none';
 
 /** Sees every entry of a scan's dump. */
 export interface DumpObserver {
-  /** @param isInTable Whether the flow is of the scan's group, passes the filter, and has a row. */
+  /** @param isInTable Whether the flow is of the scan's group, passes the filter, and has a row: a committed flow in the table. */
   onEntry(entry: FlowFields, isInTable: boolean): void;
   /** Called only if the scan has seen the whole kernel. */
   onEnd(): void;
@@ -49,16 +49,16 @@ export interface ScanContext
   /** The flows that have had an event since the scan began. */
   readonly touched: KeyMemory;
   readonly slice: TimeSlice;
-  /** Whether the scan is abandoned, because the role has changed or too many flows have had events. It then proves nothing. */
+  /** Whether the scan is abandoned, because the role has changed or too many flows have had events. Its results then prove nothing. */
   readonly isOver: () => boolean;
-  /** Packets pass both this kernel and another. */
+  /** Whether the traffic group's packets pass both this firewall and another. */
   readonly isShared: boolean;
   /** A partial scan makes no dump. It looks up only the rows that are near their expiry, or that the kernel may lack. */
   readonly isPartial: boolean;
 }
 
 const { dumped, inKernel, missedOnce, destroyedHere, needsRestore, queued } = RowFlag;
-/** A row with more time left can wait for the next full scan. */
+/** A row with less time left than this is *near* its expiry, and a partial scan looks it up. Other rows can wait for the next full scan. */
 const nearSeconds = 1_200;
 
 /**
@@ -69,17 +69,22 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   /** The flows that were missing, different and extra on the side that is repaired. */
   readonly counts = { created: 0, updated: 0, deleted: 0 };
   readonly progress = { entries: 0, entriesExpected: 0, rows: 0, rowsExpected: 0 };
-  /** How many entries have no row, and how many rows are near their expiry. Packets renew both kinds without an event. */
+  /**
+   * How many entries have no row, and how many rows are near their expiry. Packets can renew such flows without an event, so later scans
+   * have to check them again.
+   */
   extras = 0;
   nearRows = 0;
-  /** The shortest remaining timeout among the entries whose rows do not count in `nearRows`. */
+  /** The shortest remaining timeout among the entries whose rows are not near their expiry. */
   farSeconds = Infinity;
   /** Whether the kernel has an entry in which packets can change more than the timeout without an event (see `changesSilently`). */
   hasSilentFlows = false;
-  /** `isUnfinished`: repairs remain. `isUnclean`: there are extra entries that may not be deleted yet. */
+  /** `isUnfinished`: repairs remain. `isUnclean`: there are entries without a row that may not be deleted yet. */
   isUnfinished = false;
   isUnclean = false;
-  /** Whether some of the extra entries that may not be deleted yet are copies that no packet has used. */
+  /**
+   * Whether some of the entries that make the scan `isUnclean` are unused copies: raftwall has created them, and no packet has passed them.
+   */
   hasCopiesLeft = false;
   protected readonly context: Context;
   protected readonly row = new FlowRecord();
@@ -123,7 +128,7 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     this.#compareDigests();
   }
 
-  /** Call it after `run`. Then `counts` are final. */
+  /** Waits for the repairs that `run` has queued. After that, `counts` are final. */
   async finishRepairs(): Promise<void> {}
 
   /** Whether the scan has found differences that no event or commit explains. There may then be more, so the next resync is a full one too. */
@@ -131,13 +136,13 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     return false;
   }
 
-  /** An entry and its row, which is in `row`. */
+  /** Called for an entry that has a row. `this.row` holds that row. */
   protected abstract onPair(slot: number, entry: FlowFields, isOutdated: boolean): void;
-  /** An entry without a row. @returns whether the table is about to have it */
+  /** Called for an entry that has no row. @returns whether the flow is about to get a row */
   protected abstract onExtra(entry: FlowFields, isOutdated: boolean): boolean;
-  /** A row without an entry, which is in `row`. It is not called for a row that has changed since the scan began. */
+  /** Called for a row that has no entry, unless the row has changed since the scan began. `this.row` holds the row. */
   protected abstract onMissing(slot: number, hasEvent: boolean): void;
-  /** A row that the replication filter no longer takes, or of another group. */
+  /** Called for a row that the replication filter now excludes, or that belongs to another traffic group. `this.row` holds the row. */
   protected onOutsider(): void {}
   protected afterPage(): void | Promise<void> {}
   protected afterDump(): void | Promise<void> {}
@@ -188,8 +193,8 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
   }
 
   /**
-   * Compares the digests of the dump and the table, which may show a difference that the comparison of single flows has missed. It is
-   * skipped with several traffic groups, because the dump's digest lacks the other groups.
+   * Compares the digests of the dump and the table. That may show a difference that the comparison of single flows has missed. With several
+   * traffic groups the digests are not compared, because the dump's digest covers only this group.
    */
   #compareDigests(): void {
     const { table, selectors, counters, logger } = this.context;
@@ -222,7 +227,8 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     const { table, touched, revoked } = this.context;
     const slot = table.findProbe(this.key.set(entry));
     const hasEvent = !touched.isEmpty && touched.has(this.key);
-    // If the key is revoked and the kernel still has an entry, that is the tuple's next connection, whose NEW event was lost.
+    // A revoked key is that of a connection that a program has deleted. If the kernel has an entry with such a key, the entry is of a new
+    // connection whose NEW event was lost, so the key is no longer revoked.
     if (!hasEvent) revoked.forget(entry);
     this.hasSilentFlows ||= changesSilently(entry);
     if (slot < 0) {
@@ -233,7 +239,8 @@ export abstract class Scan<Context extends ScanContext = ScanContext> {
     else this.farSeconds = Math.min(this.farSeconds, entry.timeoutSeconds);
     const isRowNewer = this.#isRowNewer(slot);
     table.read(slot, this.row, nowMs);
-    // A related flow that has outlived its master is created without the master, so its digest differs from the row's.
+    // The digests cannot match if the row has changed during the scan, or if the entry lacks the row's master flow. A related flow that has
+    // outlived its master is created without one.
     if (isRowNewer || this.row.attributes & ~entry.attributes & FlowAttribute.master)
       this.digest = null;
     this.digest?.add(entry);

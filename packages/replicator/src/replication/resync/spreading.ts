@@ -6,7 +6,10 @@ const restMs = 20;
 /** Limits the sum of one resync's pauses. The remaining work is then done without any. */
 const restedMsMax = 3_000;
 
-/** Spreads a periodic resync over a few seconds. In one piece it would take a whole core, and on a small machine new flows would wait for that. */
+/**
+ * Spreads a periodic resync over a few seconds. In one piece it would take a whole core, and on a small machine the replication of new
+ * flows would be delayed.
+ */
 export class Spreading {
   restedMs = 0;
   readonly #clock: Clock;

@@ -24,8 +24,9 @@ interface Context extends ScanContext, StandbyFacts, Pick<GroupContext, 'mayClea
 }
 
 /**
- * Whether this standby may delete the copies that have no row. Once it is ready, it has every flow of the active node as a row or a pending
- * record. So any other copy is of a flow that has ended, and a failover would bring that flow back.
+ * Whether this standby may delete the copies (entries that raftwall has created) that have no row (no committed flow in the table). A ready
+ * standby knows every flow of the active node, either as a row or as a pending record, which the data thread keeps until the commit. So any
+ * other copy is of a flow that has ended, and a failover would bring that flow back.
  */
 export function mayDeleteCopies(context: StandbyFacts): boolean {
   const { applier, consensus, state, group, options, isReady, isForwarding } = context;
@@ -37,10 +38,14 @@ export function mayDeleteCopies(context: StandbyFacts): boolean {
 
 /**
  * A standby's resync. It repairs the kernel from the table, and reports to the active node the flows that only this kernel has. The scan
- * itself only queues keys: if the planner would act on a dumped entry, the data thread looks that entry up and plans again.
+ * itself writes nothing. For each dumped entry it calls the planner (`plan`), which chooses netlink commands. If that would act, the flow
+ * is queued for the data thread, which looks the entry up and plans again with its current state.
  */
 export class StandbyScan extends Scan<Context> {
-  /** The planner's input, reused for each entry. It assumes that the flow has no pending record, so some keys are queued without need. */
+  /**
+   * The planner's input, reused for each entry. Only the data thread knows the pending records, so the input claims that there is none.
+   * Some flows are therefore queued without need.
+   */
   readonly #wanted = {
     reason: 0,
     flow: this.row as FlowFields,
@@ -90,7 +95,8 @@ export class StandbyScan extends Scan<Context> {
       this.#reports += 1;
       applier.end(entry, Reason.extra);
     } else if (action === 'delete' && !isOutdated) {
-      // The planner would have reported an admitted entry that packets have used. So an admitted entry that it deletes is an unused copy.
+      // An admitted entry is one that qualifies for replication. If packets had used such an entry, the planner would have chosen to report
+      // it. It has chosen a delete, so an admitted entry is an unused copy.
       const isCopy = role.isAdmitted(entry);
       if (!mayClean() && !(isCopy && mayDeleteCopies(this.context))) {
         this.isUnclean = true;
@@ -106,7 +112,8 @@ export class StandbyScan extends Scan<Context> {
       logger.info({ flows: this.#reports }, 'handing over flows that only this node has');
     if (this.#reports + this.#deletes > 0) await applier.drained();
     this.counts.deleted = applier.ends.deletedExtras;
-    // Extra entries beyond the limit count only if this scan has deleted some. If none can be deleted, resyncs would otherwise never pause.
+    // Entries without a row beyond `#deletesMax` are left to the next resync, which then comes soon. But that holds only if this scan has
+    // deleted some: if deletes keep failing, resyncs would otherwise never pause.
     this.isUnfinished =
       applier.ends.hasLeftovers || (this.#deletes > this.#deletesMax && this.counts.deleted > 0);
   }
@@ -115,7 +122,10 @@ export class StandbyScan extends Scan<Context> {
     return this.#hasMissing || this.counts.deleted > 0;
   }
 
-  /** Counts the missing rows that the kernel has now. It may have refused some, as when it is full. */
+  /**
+   * Waits until the missing rows are written, and counts those that the kernel has now. The kernel may have refused some, as when it is
+   * full.
+   */
   override async finishRepairs(): Promise<void> {
     const { applier, table, slice } = this.context;
     await applier.drained();

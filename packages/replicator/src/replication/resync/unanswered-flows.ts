@@ -7,8 +7,8 @@ import { FlowKeyList } from './flow-key-list.ts';
 const flowsMax = 65_536;
 
 /**
- * The flows that may be one-way streams. Such a flow has no row, and its later packets cause no event. So a partial resync
- * looks it up by its key.
+ * The unreplied flows that may be one-way streams. Such a flow is replicated only once a further packet has passed, and that packet causes
+ * no event. A resync without a dump would never notice, so it looks these flows up by their keys.
  */
 export class UnansweredFlows {
   #keys = new FlowKeyList(flowsMax);

@@ -11,10 +11,16 @@ type Context = Pick<GroupContext, 'kernel' | 'clock' | 'logger' | 'counters'>;
 
 const Note = { counted: 1, new: 2 } as const;
 const flowsRemembered = 1 << 17;
-/** After a change of the replication rules, older flows still show up in events and in the resync for this long. They are not counted. */
+/**
+ * For this long after a change of the replication rules, no flow is counted as unprotected. Events and the resync still show flows that
+ * were opened before the change, possibly in another mode.
+ */
 const changeMs = 3_000;
 const expectedMs = 1_000;
-/** The kernel's packet queue holds no more packets than this, so no more flows can be waiting. Further flows are counted at once. */
+/**
+ * Limits the flows in `#expected`, and those in `#dumped`. Each of them waits for the data thread to report that it has held the flow's
+ * reply. The kernel's packet queue cannot have more replies than this, so the excess flows are judged without that wait.
+ */
 const flowsMax = 4_096;
 const logIntervalMs = 60_000;
 
@@ -28,7 +34,10 @@ const causes: Readonly<Record<UnprotectedReason, string>> = {
     'Their replies were not held: raftwalld was stopped or overloaded, or its rules were missing, or a flood has filled its queue or set.',
 };
 
-/** Counts and logs the flows in mode `sync` of which a reply has passed before they were replicated. */
+/**
+ * In the mode `sync`, the kernel queues a new flow's first reply, and the data thread *holds* it until the flow is replicated. A flow is
+ * *unprotected* if a reply has passed before that. This class counts and logs such flows.
+ */
 export class UnprotectedFlows {
   readonly #context: Context;
   /**
@@ -61,8 +70,9 @@ export class UnprotectedFlows {
   /** The flow has a reply that the data thread has not held so far. */
   onReplied(flow: FlowFields): void {
     if (this.#context.clock.nowMs() < this.#countsFromMs) return;
-    // Every SYN-ACK is queued, so a TCP flow is counted at once. Other protocols' replies are queued only until one has passed. So such a
-    // flow waits: if a reply of it is still held, none has passed.
+    // The kernel queues every SYN-ACK, so a TCP reply that was not held has passed, and the flow is counted at once. With other protocols,
+    // the kernel queues replies only until one has passed. So such a flow waits in `#expected`: if the data thread still holds one of its
+    // replies, then none has passed.
     if (flow.protocol === Protocol.tcp) this.count(flow, 'not-held');
     else if (!this.#expected.has(this.#probe.set(flow).text()))
       this.#expected.add(this.#probe.text(), copyOfFlow(flow));
@@ -70,7 +80,7 @@ export class UnprotectedFlows {
 
   /**
    * A dump shows a replied flow that the table lacks. The data thread may have held its reply without having reported that yet, so the flow
-   * is judged only after the waiting events are handled.
+   * is judged only after the data thread's events up to now are handled.
    */
   onDumped(flow: FlowFields): void {
     if (this.#dumped.size === 0) queueMicrotask(() => void this.#judgeDumped());
@@ -104,8 +114,8 @@ export class UnprotectedFlows {
     const { clock, logger, counters } = this.#context;
     const probe = this.#probe.set(flow);
     this.#notes ??= new KeyMemory(flowsRemembered);
-    // Several replies, events and a dump may show the same flow, which is counted once. But only an active node learns that a tuple is used
-    // again, so the other nodes count every time.
+    // Several replies, events and a dump may show the same flow, which is counted once. But only the active node calls `onNew` when a new
+    // flow reuses a tuple. Without a quorum, or on another node, a repetition cannot be recognized, so each call counts.
     const mayBeNew = reason === 'no-quorum' || reason === 'not-active';
     if (!mayBeNew && this.#notes.recall(probe) === Note.counted) return;
     this.#notes.remember(probe, Note.counted);
