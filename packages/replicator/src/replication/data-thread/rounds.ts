@@ -244,9 +244,9 @@ export class Rounds {
   }
 
   /**
-   * While events are lost, an entry may be deleted without notice, and the key's row would not restore the entry as long as the key has a
-   * record. So when the loss ends, covered and closing records are removed. The others are written again if they came from another
-   * firewall, or if this is a forwarding standby.
+   * While events are lost, the kernel may delete an entry without notice. A pending record goes before its row, so a record that still
+   * believes in such an entry would keep the row from restoring it. When the loss ends, covered and closing records are therefore removed.
+   * The other records are written again if they came from another firewall, or if packets pass this standby.
    *
    * @param times how often the event socket has overrun; 0 when the loss ends
    */

@@ -3,12 +3,12 @@
  * decides whether this kernel has to be changed too, and queues the row in the applier if so. The data thread chooses the netlink command
  * later. `addOnly` is the mode of a MASTER that is not the active node.
  *
- *   injection mode   a created or changed row                                    a removed row
- *   active           came from this kernel: only its flags change                is ignored
- *   standby          is queued                                                   has its entry deleted
- *   addOnly          is queued, unless this kernel had it in its tenure, or      keeps its entry until this node is a standby again,
- *                    the commit is from before this daemon started               unless an operator has deleted the flow
- *   blocked          waits for the resync that follows the next mode             as in `addOnly`
+ *   injection mode   a created or changed row                                      a removed row
+ *   active           came from this kernel, so only the row's local flags change   is ignored
+ *   standby          is queued                                                     has its entry deleted
+ *   addOnly          is queued, unless the flow is of this kernel's own tenure,    keeps its entry until this node is a standby again,
+ *                    or the commit is from before this daemon started              unless an operator has deleted the flow
+ *   blocked          is left to the resync that follows when this mode ends        as in `addOnly`
  *
  * A tenure is the time for which this kernel has been MASTER since it was last filled from the table (`ended/tenure.ts`).
  *
