@@ -16,10 +16,13 @@ import {
   isReplied,
 } from '../flows/tcp-tracking.ts';
 
-const { assured, fixedTimeout } = ConntrackStatus;
+const { assured, seenReply, fixedTimeout } = ConntrackStatus;
 
 /** The longest pause between two packets of a live connection: TCP keepalives come every two hours (RFC 9293, section 3.8.4), plus a margin. */
 const quietSecondsMax = 10_800;
+
+/** The kernel marks an answered UDP flow as ASSURED at the first packet after this time. */
+const exchangeSeconds = 2;
 
 /** Timeouts that differ by less than this may differ only by rounding. */
 export const movedSecondsMin = 2;
@@ -170,6 +173,21 @@ export class EntryTimeouts {
       return Math.max(leftSeconds(flow), udpStreamSeconds);
     const isClosing = flow.protocol === Protocol.tcp && tcpClosingStates.has(flow.tcpState);
     return Math.max(leftSeconds(flow), isClosing ? 1 : this.#options.rearmedSecondsMin);
+  }
+
+  /**
+   * The timeout with which this entry is rearmed. A UDP flow with one short exchange, such as a DNS query, has had no packet since, or it
+   * would be ASSURED. So its copy has run down together with the flow, and gets only the time that is left. With a new timeout for all
+   * such flows at once, a small pool would run out of NAT ports.
+   */
+  rearmedEntrySeconds(flow: FlowFields, entry: FlowFields): number {
+    const seconds = this.rearmedSeconds(flow);
+    const isOneExchange =
+      flow.protocol === Protocol.udp &&
+      ((flow.status | entry.status) & (seenReply | assured)) === seenReply;
+    if (!isOneExchange || !this.isExtended(entry)) return seconds;
+    const leftOfCopy = entry.timeoutSeconds - this.#lengthOf(flow) + exchangeSeconds;
+    return Math.min(seconds, Math.max(1, leftOfCopy));
   }
 
   /** The time that the flow has left without an extension, from its row. If the row has no valid timeout, `rearmedSeconds` is used. */

@@ -33,5 +33,8 @@ export function planMove(
   // A kernel that has missed an acknowledgement would keep giving the entry the short timeout for unacknowledged data. The message that
   // sets `be_liberal` also clears the entry's flag for unacknowledged data.
   const setsLiberal = hasUnacknowledgedData(entry) && !checksWindows(entry);
-  return { ...take('renew', timeouts.rearmedSeconds(isAhead ? entry : flow)), setsLiberal };
+  return {
+    ...take('renew', timeouts.rearmedEntrySeconds(isAhead ? entry : flow, entry)),
+    setsLiberal,
+  };
 }
