@@ -185,6 +185,12 @@ export const longParts = {
       tools: ['site-tools'],
       platform: fromDebian13('nftables'),
     },
+    {
+      name: 'old-nft',
+      projects: ['kernel'],
+      only: ['session-counter'],
+      platform: ['scripts/platforms/old-nft.sh'],
+    },
     { name: 'nft-versions', platform: fromDebian13('nftables') },
     { name: 'debian-13', ...routingFiles, platform: fromDebian13('frr,bird2') },
     { name: 'bird-3', ...routingFiles, platform: fromDebian13('bird3') },
@@ -263,6 +269,7 @@ export const platformInputs = {
   ],
   'new-programs': [
     'deploy/routing',
+    'packages/daemon/src/kernel/counting-rules.ts',
     'packages/daemon/src/managed-rules',
     'packages/daemon/src/rules',
     'packages/keepalived/src',

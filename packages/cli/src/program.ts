@@ -105,10 +105,20 @@ export function createProgram(choose: Choose): Command {
   return program.configureHelp(groupedHelp);
 }
 
+interface MoveFlags {
+  readonly group?: string;
+  readonly force?: true;
+  readonly wait?: string;
+}
+
 /** What moves the traffic on purpose. */
 function addMoves(add: Add, choose: Choose): void {
   const forceHelp =
     'move the traffic even if the target has other rules, and leave it there if it fails';
+  const wait = [
+    '--wait <duration>',
+    'how long nothing may go on before the traffic returns, such as 30s for a slow lease (default: under 8s)',
+  ] as const;
   add('drain', 'move the traffic off this firewall, and report whether it can be rebooted now')
     .option(
       '--for <duration>',
@@ -116,6 +126,7 @@ function addMoves(add: Add, choose: Choose): void {
     )
     .option('--persistent', 'stay drained after a restart or a reboot')
     .option('--force', forceHelp)
+    .option(...wait)
     .action((flags: DrainFlags, command: Command) =>
       choose(
         fromDrain((it) => it.drain(flags)),
@@ -131,8 +142,9 @@ function addMoves(add: Add, choose: Choose): void {
       'move only this traffic group; the Raft leader changes only if it is the first group',
     )
     .option('--force', forceHelp)
-    .action((node: string, { group, force }: { group?: string; force?: true }, command: Command) =>
-      choose(transfer(node, group ?? null, force === true), command),
+    .option(...wait)
+    .action((node: string, flags: MoveFlags, command: Command) =>
+      choose(transfer(node, flags.group ?? null, flags.force === true, flags.wait), command),
     );
   add(
     'drill [node]',
@@ -141,14 +153,15 @@ function addMoves(add: Add, choose: Choose): void {
     .option('--group <name>', 'the traffic group to move (default: the first)')
     .option('--stay', 'do not move the traffic back, unless the drill fails')
     .option('--force', 'test the target even if it has other rules')
+    .option(...wait)
     .action(
       (
         node: string | undefined,
-        { group, stay, force }: { group?: string; stay?: true; force?: true },
+        { group, stay, force, wait }: MoveFlags & { stay?: true },
         command: Command,
       ) => {
         const request = { target: node ?? null, group: group ?? null, returns: stay !== true };
-        choose(drill({ ...request, ...(force && { isForced: true }) }), command);
+        choose(drill({ ...request, ...(force && { isForced: true }) }, wait), command);
       },
     );
 }

@@ -181,7 +181,7 @@ class WiredNode implements RunningNode {
     await operator.serve({ tcp, shared, running, rules, master, drainStore, addresses });
     wiring.stops.push(async () => wiring.certificates.stop());
     await wiring.certificates.start();
-    this.#leave = () => member.leave();
+    this.#leave = () => operator.admin!.moves.stop();
   }
 
   /** Leaves in order (rule V4). */

@@ -19,6 +19,6 @@ export {
   readRoutes,
   readRules,
 } from './routing/routing-tables.ts';
-export { countedElements } from './sets/element-counters.ts';
+export { type CountedElement, countedElements } from './sets/element-counters.ts';
 export { freeBind } from './socket/free-bind.ts';
 export { MessageWriter } from './socket/message-writer.ts';

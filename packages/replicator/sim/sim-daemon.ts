@@ -7,8 +7,8 @@ import { ClusterState } from '../src/cluster/log/cluster-state.ts';
 import { RaftConsensus } from '../src/cluster/log/raft-consensus.ts';
 import { ReplicatedStateMachine } from '../src/cluster/log/state-machine.ts';
 import { problem } from '../src/health/registry/problems.ts';
-import { MoveBlockers } from '../src/moves/move-blockers.ts';
-import { TrafficJudge } from '../src/moves/supervisor/traffic-judge.ts';
+import { MoveBlockers } from '../src/moves/runner/move-blockers.ts';
+import { TrafficJudge } from '../src/moves/runner/traffic-judge.ts';
 import { Admin, type AdminSources } from '../src/operator/admin.ts';
 import { HealthWatch } from '../src/operator/status/health-watch.ts';
 import { defaultSetup } from '../src/replication/data-thread/setup.ts';
@@ -163,7 +163,7 @@ export class SimDaemon {
     this.isReady = false;
     this.watch?.mute();
     if (!hasFailed) this.watch?.announce('stop');
-    await this.member.leave();
+    await this.admin.moves.stop();
     this.watch?.stop();
     await this.#checkpointer.stop();
     this.member.stop();
@@ -227,7 +227,7 @@ export class SimDaemon {
         compareNow: async () => {},
         hasCompared: () => true,
       },
-      watchTraffic: (move) => judge.watch(move),
+      judge,
     };
   }
 
@@ -236,7 +236,7 @@ export class SimDaemon {
       node: this.member,
       board: this.admin.board,
       logger: this.#logger,
-      poll: () => this.admin.checkMoves(),
+      poll: () => this.admin.moves.check(),
       sendNote: () => this.connections?.sendNote(),
     });
     this.watch.start();

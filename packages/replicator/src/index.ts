@@ -51,17 +51,17 @@ export { type HealthCode, problem, problemKinds } from './health/registry/proble
 export { plainText } from './health/report.ts';
 export type { UnplannedFailover } from './health/unplanned-failovers.ts';
 export type { FlowProbe } from './moves/drill/drill.ts';
-export { MoveBlockers } from './moves/move-blockers.ts';
-export type { Mover } from './moves/supervisor/judgement.ts';
 export {
   type Counts,
   type Endpoint,
   type SessionCounter,
   serviceKey,
-} from './moves/supervisor/port.ts';
-export type { RulesWatch, StoppedSessions } from './moves/supervisor/rules-watch.ts';
-export { noCounts, type SessionCounts } from './moves/supervisor/session-history.ts';
-export { TrafficJudge } from './moves/supervisor/traffic-judge.ts';
+} from './moves/judge/port.ts';
+export type { RulesWatch, StoppedSessions } from './moves/judge/rules-watch.ts';
+export { noCounts, type SessionCounts } from './moves/judge/session-history.ts';
+export type { Mover } from './moves/judge/traffic-report.ts';
+export { MoveBlockers } from './moves/runner/move-blockers.ts';
+export { TrafficJudge } from './moves/runner/traffic-judge.ts';
 export { Admin, type AdminOptions } from './operator/admin.ts';
 export type { DrainStore, StoredMaintenance } from './operator/changes/drain-term.ts';
 export { explainLimits } from './operator/flows/explainer.ts';

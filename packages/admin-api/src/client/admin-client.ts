@@ -160,28 +160,36 @@ export class AdminClient {
     target: string,
     group: string | null = null,
     force = false,
+    waitSeconds?: number,
   ): Promise<readonly DrillTraffic[]> {
-    const body = { target, ...(group !== null && { group }), ...(force && { force }) };
+    const body = { target, waitSeconds, ...(group !== null && { group }), ...(force && { force }) };
     const answer = await this.#object({ method: 'POST', path: '/v1/transfer', body });
     return (answer['traffic'] ?? []) as readonly DrillTraffic[];
   }
 
   /** Resolves when the traffic has moved and, if wanted, is back, which takes some seconds. */
-  async drill({ target, group, returns, isForced }: DrillRequest): Promise<DrillReport> {
+  async drill({ target, group, returns, isForced, waitMs }: DrillRequest): Promise<DrillReport> {
     const names = { ...(target === null ? {} : { target }), ...(group === null ? {} : { group }) };
     const request = {
       method: 'POST',
       path: '/v1/drill',
-      body: { ...names, stay: !returns, ...(isForced && { force: true }) },
+      body: {
+        ...names,
+        stay: !returns,
+        waitSeconds: waitMs && waitMs / 1_000,
+        ...(isForced && { force: true }),
+      },
     } as const;
     return (await this.#object(request)) as unknown as DrillReport;
   }
 
   /** Resolves when another node carries the traffic. */
-  async drain(options: DrainOptions = {}): Promise<void> {
+  async drain(options: DrainOptions = {}): Promise<readonly DrillTraffic[]> {
     const chosen = Object.entries(options).filter(([, value]) => value);
     const query = chosen.map(([name, value]) => `${name}=${value}`).join('&');
-    await this.#object({ method: 'POST', path: query ? `/v1/drain?${query}` : '/v1/drain' });
+    const path = query ? `/v1/drain?${query}` : '/v1/drain';
+    const answer = await this.#object({ method: 'POST', path });
+    return (answer['traffic'] ?? []) as readonly DrillTraffic[];
   }
 
   async undrain(): Promise<void> {

@@ -46,7 +46,7 @@ export {
   type Readiness,
   type SnapshotDownload,
 } from './admin-client.ts';
-export { maintenanceSecondsMax } from './drain-options.ts';
+export { maintenanceSecondsMax, moveWaitSecondsMax } from './drain-options.ts';
 export {
   BadAnswerError,
   isWaitingForCluster,

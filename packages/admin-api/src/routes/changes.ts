@@ -2,6 +2,7 @@ import { MoveTrafficSchema, StatusSchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import { maintenanceSecondsMax } from '../client/drain-options.ts';
 import type { App } from '../type-provider.ts';
+import { WaitSchema, waitMsOf } from './move-wait.ts';
 import type { RouteContext } from './route-context.ts';
 
 const ForceSchema = Type.Optional(
@@ -28,6 +29,7 @@ const TransferSchema = Type.Object(
       Type.String({ minLength: 1, maxLength: 63, description: 'Move only this traffic group.' }),
     ),
     force: ForceSchema,
+    waitSeconds: WaitSchema,
   },
   { additionalProperties: false },
 );
@@ -65,9 +67,20 @@ const DrainQuerySchema = Type.Object({
     }),
   ),
   force: ForceSchema,
+  waitSeconds: WaitSchema,
 });
 
 const DrainedSchema = Type.Object({ drained: Type.Boolean() });
+
+const DrainResultSchema = Type.Object({
+  drained: Type.Boolean(),
+  traffic: Type.Optional(
+    Type.Array(MoveTrafficSchema, {
+      description:
+        'The result of the move. Absent if the node had no traffic to give away, and with `force`.',
+    }),
+  ),
+});
 
 const ReconciledSchema = Type.Object({
   lastReconcile: StatusSchema.properties.kernel.properties.lastReconcile,
@@ -87,7 +100,12 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
       },
     },
     async ({ body }) => {
-      const traffic = await node.transfer(body.target, body.group ?? null, body.force);
+      const traffic = await node.transfer(
+        body.target,
+        body.group ?? null,
+        body.force,
+        waitMsOf(body),
+      );
       return { target: body.target, ...(traffic.length > 0 && { traffic }) };
     },
   );
@@ -99,14 +117,15 @@ export function addChangeRoutes(app: App, { node }: RouteContext): void {
         operationId: 'drain',
         summary: 'Move traffic and leadership off this node until `undrain` or a restart',
         querystring: DrainQuerySchema,
-        response: { 200: DrainedSchema },
+        response: { 200: DrainResultSchema },
       },
     },
     async ({ query }) => {
       const { persistent, forSeconds, force } = query;
-      if (forSeconds === undefined) await node.drain(persistent, force);
-      else await node.drainFor(1_000 * forSeconds, force);
-      return { drained: true };
+      const traffic = await (forSeconds === undefined
+        ? node.drain(persistent, force, waitMsOf(query))
+        : node.drainFor(1_000 * forSeconds, force, waitMsOf(query)));
+      return { drained: true, ...(traffic.length > 0 && { traffic }) };
     },
   );
   app.post(

@@ -1,6 +1,7 @@
 import { DrillReportSchema } from '@raftwall/replicator/schemas';
 import { Type } from '@sinclair/typebox';
 import type { App } from '../type-provider.ts';
+import { WaitSchema, waitMsOf } from './move-wait.ts';
 import type { RouteContext } from './route-context.ts';
 
 const NameSchema = (description: string) =>
@@ -16,6 +17,7 @@ const RequestSchema = Type.Object(
     force: Type.Optional(
       Type.Boolean({ description: 'Test the target even if it has other rules.' }),
     ),
+    waitSeconds: WaitSchema,
   },
   { additionalProperties: false },
 );
@@ -36,7 +38,13 @@ export function addDrillRoutes(app: App, { node }: RouteContext): void {
     async ({ body }, reply) => {
       const { target = null, group = null, stay = false, force } = body;
       return reply.send(
-        await node.drill({ target, group, returns: !stay, ...(force && { isForced: true }) }),
+        await node.drill({
+          target,
+          group,
+          returns: !stay,
+          waitMs: waitMsOf(body),
+          ...(force && { isForced: true }),
+        }),
       );
     },
   );

@@ -4,6 +4,7 @@ import { EXIT } from '../exit-codes.ts';
 import { membersText } from '../output/status-text.ts';
 import { jsonText, table } from '../output/table.ts';
 import { warnOfDifferences } from './differences.ts';
+import { waitSecondsOf } from './move-wait.ts';
 
 /** `members`. */
 export const members: Run = async ({ client, terminal, json }) => {
@@ -73,9 +74,9 @@ export const undrain: Run = async ({ client, terminal, json }) => {
 };
 
 /** `transfer NODE [--group NAME]`: returns when the target leads, or carries that group. */
-export function transfer(target: string, group: string | null, force: boolean): Run {
+export function transfer(target: string, group: string | null, force: boolean, wait?: string): Run {
   return async ({ client, terminal, json }) => {
-    const traffic = await client.transfer(target, group, force);
+    const traffic = await client.transfer(target, group, force, waitSecondsOf(wait));
     await warnOfDifferences({ client, terminal });
     const text =
       group === null ? `${target} is now the leader` : `${target} is now active for ${group}`;

@@ -8,25 +8,35 @@ import { jsonText } from '../output/table.ts';
 import { checkReboot } from '../reboot/reboot-check.ts';
 import { reportText } from '../reboot/report.ts';
 import { durationSeconds } from '../times.ts';
+import { waitSecondsOf } from './move-wait.ts';
 
 export interface DrainFlags {
   readonly persistent?: true;
   readonly for?: string;
   readonly force?: true;
+  readonly wait?: string;
 }
 
 /** `drain`: returns when another node carries the traffic. The report on a reboot does not change the exit status. */
 export function drain(flags: DrainFlags): Run {
   const { persistent = false, force = false } = flags;
   return async ({ client, isOnThisMachine, terminal, json }) => {
-    await client
-      .drain({ persistent, forSeconds: maintenanceSeconds(flags), force })
+    const traffic = await client
+      .drain({
+        persistent,
+        forSeconds: maintenanceSeconds(flags),
+        force,
+        waitSeconds: waitSecondsOf(flags.wait),
+      })
       .catch(explainNoSuccessor);
     const host = isOnThisMachine ? thisHost : null;
     const reboot = await checkReboot({ client, host, pause: sleep });
-    const text = `drained: this node takes no traffic ${termText(flags)}\n`;
+    const results = traffic.map(({ result, message }) => `${result}: ${message}\n`).join('');
+    const text = `drained: this node takes no traffic ${termText(flags)}\n${results}`;
     await terminal.out(
-      json ? jsonText({ drained: true, reboot }) : text + reportText(reboot, terminal),
+      json
+        ? jsonText({ drained: true, ...(traffic.length > 0 && { traffic }), reboot })
+        : text + reportText(reboot, terminal),
     );
     return EXIT.done;
   };

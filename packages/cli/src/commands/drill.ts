@@ -3,11 +3,13 @@ import type { Run } from '../context.ts';
 import { EXIT } from '../exit-codes.ts';
 import { jsonText, table } from '../output/table.ts';
 import { warnOfDifferences } from './differences.ts';
+import { waitSecondsOf } from './move-wait.ts';
 
 /** `drill [NODE]`: 1 if sessions did not go on through the target, or the traffic is not where it should be. */
-export function drill(request: DrillRequest): Run {
+export function drill(request: DrillRequest, wait?: string): Run {
   return async ({ client, terminal, json }) => {
-    const report = await client.drill(request);
+    const waitSeconds = waitSecondsOf(wait);
+    const report = await client.drill({ ...request, waitMs: waitSeconds && 1_000 * waitSeconds });
     await warnOfDifferences({ client, terminal });
     await terminal.out(json ? jsonText(report) : drillText(report));
     if (report.traffic?.result === 'failed') return EXIT.refused;

@@ -100,7 +100,12 @@ function clusterSteps(
     Boolean(vrrp ?? routing ?? steering ?? failover);
   return [
     ...(drains
-      ? [{ text: 'Move the traffic to the other firewalls', run: () => client.drain() }]
+      ? [
+          {
+            text: 'Move the traffic to the other firewalls',
+            run: async () => void (await client.drain()),
+          },
+        ]
       : []),
     { text: `Remove the member ${id}`, run: () => client.changeMembers({ kind: 'remove', id }) },
   ];

@@ -53,6 +53,7 @@ export function statusText(
     ...(status.witness ? tableSide(status) : kernelSide(status, paint)),
     ...sharedEntries(status, paint),
     ...unconfirmedEntry(status),
+    ...lastMoveEntry(status),
   ];
   const names = summaryNames(status);
   const shown = entries.filter(([name]) => view !== 'summary' || names.includes(name));
@@ -60,13 +61,14 @@ export function statusText(
 }
 
 /** The entries of the summary. If one of the others needs action, a problem reports it. */
-function summaryNames({ ready, witness, members, restore }: NodeStatus): string[] {
+function summaryNames({ ready, witness, members, restore, lastMove }: NodeStatus): string[] {
   const interfaces = members.flatMap(({ paths }) => paths?.interfaces ?? []);
   return [
     ...['node', 'coverage', 'routing', 'steering', 'flows', 'sync', 'rules'],
     ...(ready || witness ? [] : ['ready']),
     ...(interfaces.every(({ state }) => state === 'works') ? [] : ['paths']),
     ...(restore?.outcome === 'not-needed' ? [] : ['last boot']),
+    ...(lastMove?.result === 'passed' ? [] : ['last move']),
   ];
 }
 
@@ -173,6 +175,12 @@ function sharedEntries({ settings, sets = [] }: NodeStatus, paint: Paint): [stri
       ];
     }),
   ];
+}
+
+function lastMoveEntry({ lastMove }: NodeStatus): [string, string][] {
+  if (!lastMove) return [];
+  const { move, origin, target, result, message } = lastMove;
+  return [['last move', `${result}: ${move} from ${origin} to ${target}. ${message}`]];
 }
 
 function restoreEntry({ restore }: NodeStatus): [string, string][] {

@@ -1,7 +1,6 @@
 import { isIP } from 'node:net';
-import { deleteTable } from '@raftwall/netlink';
 import { DRILL_TABLE, NFT_FAMILIES } from '@raftwall/netlink/constants';
-import { countedElements, listLinks } from '@raftwall/netlink/internal';
+import { type CountedElement, countedElements, listLinks } from '@raftwall/netlink/internal';
 import {
   type Counts,
   type Endpoint,
@@ -18,30 +17,14 @@ import type { IpFamily } from '../steering/nft-text.ts';
 import {
   countedSets,
   countingTable,
+  directions,
   servicePrefix,
+  sessionSets,
   watchAlso,
   watchOnly,
   watchSample,
 } from './counting-rules.ts';
-
-/** How the keys of a set begin. nftables pads each field to four bytes. */
-interface Subject<Key> {
-  readonly prefix: string;
-  readonly bytes: number;
-  readonly keyOf: (key: Buffer) => Key;
-}
-
-const ofSession: Subject<number> = { prefix: '', bytes: 4, keyOf: (key) => key.readUInt32BE() };
-
-function ofService(family: IpFamily): Subject<string> {
-  const portAt = family === 'ip' ? 4 : 16;
-  return {
-    prefix: servicePrefix,
-    bytes: portAt + 4,
-    keyOf: (key) =>
-      serviceKey({ address: ipText(key.subarray(0, portAt)), port: key.readUInt16BE(portAt) }),
-  };
-}
+import { removeCountingTable } from './counting-table.ts';
 
 /** Counts with an nftables table of its own, so it needs no `nf_conntrack_acct`. */
 export class NftSessionCounter implements SessionCounter {
@@ -75,39 +58,48 @@ export class NftSessionCounter implements SessionCounter {
     const sessions = new Map<number, SessionCounts>();
     const services = new Map<string, SessionCounts>();
     for (const family of this.#families) {
-      await this.#readInto(sessions, family, ofSession);
-      await this.#readInto(services, family, ofService(family));
+      await this.#readSessions(family, sessions);
+      await this.#readServices(family, services);
     }
     return { sessions, services };
   }
 
   async remove(): Promise<void> {
-    for (const family of this.#families) await deleteTable(DRILL_TABLE, NFT_FAMILIES[family]);
+    for (const family of this.#families) await removeCountingTable(family);
   }
 
-  async #readInto<Key>(
-    all: Map<Key, SessionCounts>,
-    family: IpFamily,
-    { prefix, bytes, keyOf }: Subject<Key>,
-  ): Promise<void> {
+  async #readSessions(family: IpFamily, all: Map<number, SessionCounts>): Promise<void> {
+    for (const [side, direction] of directions.entries()) {
+      const countsAt = (key: Buffer) => countsOf(all, key.readUInt32BE())[side]!;
+      for (const set of sessionSets) {
+        await visitElements(family, `${set}_${direction}`, ({ key, packets }) => {
+          countsAt(key)[set] = packets;
+        });
+      }
+      await visitElements(family, `exit_${direction}`, ({ key, value }) => {
+        countsAt(key).exit = this.#nameOf(value!.readUInt32LE());
+      });
+    }
+  }
+
+  /** A key has the address, the port, the direction and perhaps the outgoing interface. nftables pads each field to four bytes. */
+  async #readServices(family: IpFamily, all: Map<string, SessionCounts>): Promise<void> {
+    const portAt = family === 'ip' ? 4 : 16;
     for (const set of countedSets) {
-      const seen = new Set<string>();
-      const elements = countedElements(NFT_FAMILIES[family]!, DRILL_TABLE, prefix + set);
-      await inSlices(elements, ({ key, packets }) => {
-        const text = key.toString('latin1');
-        if (seen.has(text)) return;
-        seen.add(text);
-        const subject = keyOf(key);
-        if (!all.has(subject)) all.set(subject, noCounts());
-        const counts = all.get(subject)![key.readUInt8(bytes)]!;
-        counts[set] = (counts[set] ?? 0) + packets;
-        if (set === 'forwarded') counts.exit = this.#nameOf(key.readUInt32LE(bytes + 4));
+      await visitElements(family, servicePrefix + set, ({ key, packets }) => {
+        const service = {
+          address: ipText(key.subarray(0, portAt)),
+          port: key.readUInt16BE(portAt),
+        };
+        const counts = countsOf(all, serviceKey(service))[key.readUInt8(portAt + 4)]!;
+        counts[set] += packets;
+        if (set === 'forwarded') counts.exit = this.#nameOf(key.readUInt32LE(portAt + 8));
       });
     }
   }
 
   async #load(change: (family: IpFamily) => string): Promise<void> {
-    // A saved ruleset may have brought the tables of an earlier move.
+    // A saved ruleset may have brought the rules of an earlier move.
     if (!this.#isLoaded) await this.remove();
     const tables = this.#isLoaded ? [] : this.#families.map(countingTable);
     const input = [...tables, ...this.#families.map(change)].join('\n');
@@ -124,4 +116,23 @@ export class NftSessionCounter implements SessionCounter {
     }
     return this.#names.get(index)!;
   }
+}
+
+function countsOf<Key>(all: Map<Key, SessionCounts>, key: Key): SessionCounts {
+  if (!all.has(key)) all.set(key, noCounts());
+  return all.get(key)!;
+}
+
+/** Visits each element once, although the kernel may repeat one. */
+function visitElements(
+  family: IpFamily,
+  set: string,
+  visit: (element: CountedElement) => void,
+): Promise<void> {
+  const seen = new Set<string>();
+  return inSlices(countedElements(NFT_FAMILIES[family]!, DRILL_TABLE, set), (element) => {
+    const text = element.key.toString('latin1');
+    if (!seen.has(text)) visit(element);
+    seen.add(text);
+  });
 }

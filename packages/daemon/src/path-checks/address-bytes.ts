@@ -13,3 +13,7 @@ export function addressBytes(address: string): Uint8Array {
   }
   return known.get(address)!;
 }
+
+export function macBytes(mac: string): Uint8Array {
+  return Buffer.from(mac.replaceAll(':', ''), 'hex');
+}

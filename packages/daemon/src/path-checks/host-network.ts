@@ -11,7 +11,7 @@ import type {
   RouteResult,
   TakeoverAdditions,
 } from '@raftwall/replicator';
-import { addressBytes } from './address-bytes.ts';
+import { addressBytes, macBytes } from './address-bytes.ts';
 import { HostLinks } from './host-links.ts';
 import { HostRoutes } from './host-routes.ts';
 
@@ -122,8 +122,4 @@ export class HostNetwork implements Network {
     this.#sockets.set(family, socket);
     return socket;
   }
-}
-
-function macBytes(mac: string): Uint8Array {
-  return Buffer.from(mac.replaceAll(':', ''), 'hex');
 }

@@ -39,6 +39,10 @@ export function actionEvent(action: Action, node: string): NewEvent {
       const message = `${node} leaves the traffic on ${origin} while they differ. ${difference}`;
       return { kind: 'move', topic: 'waits', atMs, severity: 'warning', message };
     }
+    case 'stop-keeps': {
+      const message = `${node} keeps the traffic while its raftwalld is stopped, because sessions could fail on the other firewalls. ${action.reason}`;
+      return { kind: 'move', topic: 'stop', atMs, severity: 'warning', message };
+    }
     case 'limit': {
       const message = `An operator limited the table to ${pluralText(action.flowsMax, 'flow')}.`;
       return { kind: 'settings', topic: 'limit', atMs, message };
@@ -57,7 +61,7 @@ export function authorText(by: string | null): string {
 }
 
 function moveEvent(action: Action & { kind: 'move' }): NewEvent {
-  const { atMs, move, isForced, origin, target, result, message, isUndone } = action;
+  const { atMs, move, isForced, origin, target, result, message, isUndone, tries = 1 } = action;
   const results = { passed: 'worked', failed: 'failed', untested: 'could not be judged' };
   const name = isForced ? `${move} --force` : move;
   const undone = isUndone ? `, and the traffic returned to ${origin}` : '';
@@ -66,7 +70,7 @@ function moveEvent(action: Action & { kind: 'move' }): NewEvent {
     topic: result,
     atMs,
     severity: result === 'failed' ? 'warning' : 'info',
-    message: `The move to ${target} (${name}) ${results[result]}${undone}. ${message}`,
+    message: `The move to ${target} (${name}) ${results[result]}${tries > 1 ? ` in try ${tries}` : ''}${undone}. ${message}`,
     details: {
       move,
       from: origin,
@@ -74,6 +78,7 @@ function moveEvent(action: Action & { kind: 'move' }): NewEvent {
       result,
       returned: isUndone,
       ...(isForced && { forced: true }),
+      ...(tries > 1 && { tries }),
     },
   };
 }

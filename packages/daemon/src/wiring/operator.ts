@@ -22,7 +22,6 @@ import { thisHost } from '../health/host/host.ts';
 import { HostHealth } from '../health/host/host-health.ts';
 import { RefusedPeers } from '../health/members/refused-peers.ts';
 import type { Host } from '../host/host.ts';
-import { isAlive } from '../kernel/host-probe.ts';
 import { NftSessionCounter } from '../kernel/session-counter.ts';
 import { UdpProbe, udpProbeDefaults } from '../kernel/udp-probe.ts';
 import type { ManagedRules } from '../managed-rules/managed-rules.ts';
@@ -30,6 +29,7 @@ import type { AddressChanges } from '../membership/address-changes.ts';
 import { BugReport } from '../operator/bug-report.ts';
 import { Trial } from '../operator/trial.ts';
 import { adminApiOptions, adminOptions, moverOf } from '../part-options.ts';
+import { announceAddresses } from '../path-checks/announce.ts';
 import { pkiOptions } from '../pki/credentials.ts';
 import { Enrollment } from '../pki/enrollment.ts';
 import type { RunningConfig } from '../settings/running-config.ts';
@@ -168,8 +168,11 @@ export class OperatorParts {
 
   /** A witness forwards no traffic, and has none. */
   #makeJudge(): TrafficJudge | undefined {
-    const kernel = this.#host?.kernel;
-    if (kernel === undefined) return undefined;
+    const host = this.#host;
+    if (host === null) return undefined;
+    const { kernel } = host;
+    const vips = (): readonly string[] =>
+      withDeclaredVips(this.#wiring.config(), host.vrrp.lastConf()).cluster.virtualAddresses;
     return new TrafficJudge({
       member: this.#member,
       mover: () => moverOf(this.#wiring.config(), this.#host?.vrrp.lastConf() ?? null),
@@ -177,7 +180,7 @@ export class OperatorParts {
         scan: (visit) => kernel.scan(visit),
         newCounter: async () => new NftSessionCounter(await kernel.hooks()),
         newLookup: () => kernel.newLookup(),
-        isAlive,
+        announce: () => announceAddresses(host.addresses.monitor, vips(), this.#wiring.logger),
       },
     });
   }
@@ -223,7 +226,7 @@ export class OperatorParts {
       followsCrash: timeline.runs.followsCrash,
       sharedState: () => ({ ...shared.status, ...joinGate.status }),
       verifySets: (members) => shared.sets.verify(members),
-      watchTraffic: judge && ((move) => judge.watch(move)),
+      judge,
       moveBlockers,
       drainStore,
       contactOf: (peer) => tcp.contactOf(peer),
@@ -251,7 +254,7 @@ export class OperatorParts {
         this.enrollment?.poll();
         addresses.poll();
         if (watch.status) admin.drainTerm.check(watch.status);
-        admin.checkMoves();
+        admin.moves.check();
       },
       sendNote: () => tcp.sendNote(),
       onStatus: (status) => timeline.check(status, admin),

@@ -1,4 +1,4 @@
-import type { AdminPort, NodeStatus, TrafficJudge } from '@raftwall/replicator';
+import type { Admin, NodeStatus, TrafficJudge } from '@raftwall/replicator';
 import type { TcpTransport } from 'raft-ts';
 import { unitOf } from '../config/keepalived-unit.ts';
 import type { DaemonConfig } from '../config/options.ts';
@@ -21,7 +21,7 @@ interface ChangeParts {
   readonly judge: TrafficJudge | undefined;
   readonly tcp: TcpTransport;
   readonly shared: SharedState;
-  readonly node: Pick<AdminPort, 'status'>;
+  readonly node: Pick<Admin, 'status' | 'moves'>;
 }
 
 /** The steps of a change of the rules that load nothing: the includes, the evidence and the decision. */
@@ -43,7 +43,7 @@ export function serveRulesChanges(wiring: Wiring, parts: ChangeParts): void {
     firewall:
       host && judge
         ? {
-            judge,
+            watchSessions: async (id) => judge.watchRules(id, await node.moves.holdForRules(id)),
             ruleset: host.ruleset,
             instances: () => runningInstances(config(), host, node.status()),
             protocols: () => neededProtocols(host, links()),

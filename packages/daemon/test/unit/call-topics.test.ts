@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { decodePeerMessage } from '../../../replicator/src/cluster/calls/messages.ts';
-import { drillCounters } from '../../../replicator/src/moves/supervisor/counter-service.ts';
+import { drillCounters } from '../../../replicator/src/moves/judge/counter-service.ts';
 import { committedFlows } from '../../../replicator/src/operator/flows/newest-flows.ts';
 import { orderResult, orderStep } from '../../../replicator/src/operator/orders/order-relay.ts';
 import { emptyProfile } from '../../src/health/compare/profile.ts';

@@ -15,7 +15,14 @@ export interface NeighborProtocol {
   readonly requestLength: number;
   /** The MAC address of a request to a neighbor whose own is unknown. */
   groupOf(neighbor: Uint8Array): Uint8Array;
-  write(packet: Buffer, request: NeighborRequest): void;
+  write(
+    packet: Buffer,
+    request: Pick<NeighborRequest, 'sourceMac' | 'source' | 'neighbor' | 'neighborMac'>,
+  ): void;
+  /** The MAC address of an announcement. */
+  readonly allNodes: Uint8Array;
+  /** A gratuitous ARP, or an unsolicited advertisement. It is as long as a request. */
+  writeAnnouncement(packet: Buffer, mac: Uint8Array, address: Uint8Array): void;
 }
 
 export interface NeighborRequest {
@@ -53,6 +60,10 @@ export const arp: NeighborProtocol = {
     packet.writeUIntBE(0, 18, 6);
     packet.set(neighbor, 24);
   },
+  allNodes: broadcast,
+  writeAnnouncement(packet, mac, address) {
+    this.write(packet, { sourceMac: mac, source: address, neighbor: address, neighborMac: null });
+  },
 };
 
 const NEIGHBOR_SOLICITATION = 135;
@@ -62,6 +73,10 @@ const SOLICITATION_BYTES = 32;
 /** The version, the length of the payload, its protocol and the hop limit. */
 const ipv6Header = Uint8Array.of(0x60, 0, 0, 0, 0, SOLICITATION_BYTES, Protocol.icmpv6, 255);
 const solicitationHeader = Uint8Array.of(NEIGHBOR_SOLICITATION, 0, 0, 0, 0, 0, 0, 0);
+/** With the flags Router and Override. Without the first, hosts would drop their default route. */
+const advertisementHeader = Uint8Array.of(NEIGHBOR_ADVERTISEMENT, 0, 0, 0, 0xa0, 0, 0, 0);
+const allNodesAddress = Uint8Array.of(0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1);
+const targetMacOption = Uint8Array.of(2, 1);
 const sourceMacOption = Uint8Array.of(1, 1);
 const solicitedNodePrefix = Uint8Array.of(0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff);
 
@@ -90,10 +105,26 @@ export const neighborDiscovery: NeighborProtocol = {
     packet.set(neighbor, 48);
     packet.set(sourceMacOption, 64);
     packet.set(sourceMac, 66);
-    // The checksum covers both addresses, the length and the protocol too.
-    let sum = SOLICITATION_BYTES + Protocol.icmpv6;
-    for (let at = 8; at < this.requestLength; at += 2) sum += packet.readUInt16BE(at);
-    while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
-    packet.writeUInt16BE(~sum & 0xffff, IPV6_HEADER_BYTES + 2);
+    writeChecksum(packet);
+  },
+  allNodes: Uint8Array.of(0x33, 0x33, 0, 0, 0, 1),
+  writeAnnouncement(packet, mac, address) {
+    packet.set(ipv6Header);
+    packet.set(address, 8);
+    packet.set(allNodesAddress, 24);
+    packet.set(advertisementHeader, IPV6_HEADER_BYTES);
+    packet.set(address, 48);
+    packet.set(targetMacOption, 64);
+    packet.set(mac, 66);
+    writeChecksum(packet);
   },
 };
+
+/** The checksum covers both addresses, the length and the protocol too. */
+function writeChecksum(packet: Buffer): void {
+  let sum = SOLICITATION_BYTES + Protocol.icmpv6;
+  for (let at = 8; at < IPV6_HEADER_BYTES + SOLICITATION_BYTES; at += 2)
+    sum += packet.readUInt16BE(at);
+  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
+  packet.writeUInt16BE(~sum & 0xffff, IPV6_HEADER_BYTES + 2);
+}

@@ -54,6 +54,15 @@ export class NeighborSocket {
     });
   }
 
+  /** Tells all neighbors on the interface that an own address has this MAC address. */
+  announce(interfaceIndex: number, mac: Uint8Array, address: Uint8Array): void {
+    const protocol = this.#protocol;
+    this.#socket.send(interfaceIndex, protocol.allNodes, (packet) => {
+      protocol.writeAnnouncement(packet, mac, address);
+      return protocol.requestLength;
+    });
+  }
+
   receive(listener: NeighborListener): void {
     const { family, replyBytes, replyLength, addressAt: replierAt, targetAt } = this.#protocol;
     this.#socket.receive((packet, length, interfaceIndex, mac) => {

@@ -3,22 +3,19 @@ import type {
   EntryLookup,
   EntryScan,
   SessionCounter,
-} from '../../src/moves/supervisor/port.ts';
-import {
-  noCounts,
-  type SessionCounts,
-  type Side,
-} from '../../src/moves/supervisor/session-history.ts';
+} from '../../src/moves/judge/port.ts';
+import { noCounts, type SessionCounts, type Side } from '../../src/moves/judge/session-history.ts';
 import { copyOfFlow } from '../../src/replication/flows/packed-flows.ts';
 import { originalKeyOf } from '../conntrack-model.ts';
 import type { Host } from '../sim-host.ts';
 import type { SimProcess } from '../sim-process.ts';
 
-const probeTimeoutMs = 500;
 const exits = ['wan', 'lan'] as const;
 
 /** A daemon's nftables counters for sessions. A conntrack entry has the id of its connection. */
 export class CountingModel implements CountingKernel {
+  /** When the daemon has last repeated the gratuitous ARP. */
+  announcedAtMs = Number.NEGATIVE_INFINITY;
   readonly #host: Host;
   readonly #process: SimProcess;
   readonly #counts = new Map<number, SessionCounts>();
@@ -36,11 +33,12 @@ export class CountingModel implements CountingKernel {
   }
 
   /** @param ack null for UDP */
-  onForwarded(id: number, side: Side, ack: number | null): void {
+  onForwarded(id: number, side: Side, ack: number | null, isLarge: boolean): void {
     if (this.#isSampling) this.#watch([id]);
     const counts = this.#counts.get(id)?.[side];
     if (counts === undefined) return;
     counts.forwarded += 1;
+    counts.large = Number(isLarge);
     counts.exit = exits[side];
     const key = `${id} ${side} ${ack}`;
     if (ack !== null && !this.#acks.has(key)) counts.acked += 1;
@@ -79,10 +77,8 @@ export class CountingModel implements CountingKernel {
     };
   }
 
-  async isAlive({ address }: { readonly address: string }): Promise<boolean> {
-    const isAlive = !this.#host.deadHosts.has(address);
-    await this.#process.sleep(isAlive ? 1 : probeTimeoutMs);
-    return isAlive;
+  announce(): void {
+    this.announcedAtMs = this.#host.world.nowMs;
   }
 
   #watch(ids: readonly number[]): void {

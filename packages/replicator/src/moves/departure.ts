@@ -42,7 +42,7 @@ export class Departure {
   #options: DepartureOptions;
   readonly #dependencies: DepartureDependencies;
   #undrains = 0;
-  /** During a drain: the only members that should get the traffic. */
+  /** During a drain or a stop: the only members that should get the traffic. */
   #successors: readonly string[] | undefined;
 
   constructor(options: DepartureOptions, dependencies: DepartureDependencies) {
@@ -58,10 +58,26 @@ export class Departure {
     this.#options = { ...this.#options, ...activity };
   }
 
-  /** Waits only while another node could take over. */
-  async leave(): Promise<void> {
-    const { groups, consensus, routes } = this.#dependencies;
+  /** Whether this firewall has the VIPs, and would keep them if its daemon crashed. */
+  get keepsTrafficAlone(): boolean {
+    const { groups, policy, consensus } = this.#dependencies;
+    const isMaster = groups.some(({ activity }) => activity.mastering);
+    return isMaster && policy.electsWithoutQuorum && !this.#isRouted && !consensus.isGuest;
+  }
+
+  /**
+   * Waits only while another node could take over.
+   *
+   * @param successors default: all other members. With none, the node commits its last events, and leaves as if it had crashed.
+   */
+  async leave(successors?: readonly string[]): Promise<void> {
+    const { groups, consensus, routes, hurry } = this.#dependencies;
     const { leaveMs, settleMs } = this.#options;
+    if (successors?.length === 0) {
+      hurry();
+      return await this.#untilTwice(() => groups.every(isSettled), settleMs);
+    }
+    this.#successors = successors;
     this.#begin();
     if (consensus.isGuest) return this.#leaveWithoutStorage();
     await this.#until(() => !this.#isSuccessorComing, leaveMs);

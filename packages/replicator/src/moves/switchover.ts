@@ -3,14 +3,13 @@ import type { VrrpMode } from '../base/options.ts';
 import { pause, until } from '../base/tasks.ts';
 import { listText } from '../base/wording.ts';
 import { proposeRequest } from '../cluster/calls/propose-request.ts';
-import { requireQuorum, throughLog } from '../cluster/calls/quorum.ts';
+import { requireQuorum } from '../cluster/calls/quorum.ts';
 import { isWitness } from '../cluster/log/cluster-state.ts';
 import { CommandKind } from '../cluster/log/command.ts';
 import { policyOf } from '../cluster/role/modes/policies.ts';
-import { activeOf } from '../cluster/role/state.ts';
 import type { Report } from '../health/report.ts';
 import type { NodeStatus } from '../views/status.ts';
-import type { MovingNode } from './moving-node.ts';
+import { activeNodeOf, type MovingNode } from './moving-node.ts';
 
 export interface SwitchoverOptions {
   /** VRRP's mode, or null without VRRP. */
@@ -38,10 +37,6 @@ export class Switchover {
   readonly #options: SwitchoverOptions;
   readonly #node: MovingNode;
   readonly #board: Reports;
-  /** Members prepare for one move at a time, and step back for one target. */
-  #isRunning = false;
-  /** Of those that wait for their target the last one counts. */
-  #asked = 0;
 
   constructor(options: SwitchoverOptions, node: MovingNode, board: Reports) {
     this.#board = board;
@@ -50,50 +45,34 @@ export class Switchover {
   }
 
   /**
-   * Resolves when `target` is active, for one traffic group or, with null, for all.
+   * Resolves when `target` is active for these traffic groups.
    *
-   * @param catchUpMsMax How long a target is waited for whose kernel is not in sync yet.
-   * @param before Runs when the target is ready, and may still refuse the move.
    * @throws {RefusalError} If it cannot carry the traffic, or did not become active in time.
    */
-  async run(
-    target: string,
-    group: string | null,
-    catchUpMsMax: number,
-    before?: () => Promise<void>,
-  ): Promise<void> {
-    const { options } = this.#node;
-    const groups = options.groups.filter(({ name }) => group === null || name === group);
-    if (groups.length === 0) throw unknownGroup(group ?? '', options.groups);
-    await this.#inTurn(target, catchUpMsMax, async () => {
-      if (before !== undefined) await before();
-      await this.#move(groups, target, true);
-      for (const { name } of groups) await this.#requireKept(name, target);
-    });
+  async run(target: string, groups: readonly string[], catchUpMsMax?: number): Promise<void> {
+    await this.requireTarget(target, catchUpMsMax);
+    await this.#move(groups, target, true);
+    for (const name of groups) await this.#requireKept(name, target);
   }
 
-  /** For a target that has just given the traffic away. */
-  runWhenReady(target: string, group: string | null): Promise<void> {
-    return this.whenReady(() => throughLog(this.run(target, group, 0)));
-  }
-
-  /** Repeats a move while its target is not ready, or another move is about to end. */
+  /** Repeats a move while its target, which has just given the traffic away, is not ready. */
   async whenReady<T>(move: () => Promise<T>): Promise<T> {
     const { clock } = this.#node.dependencies;
     for (const deadlineMs = clock.nowMs() + returnMs; ; await pause(clock, transferRetryMs)) {
       try {
         return await move();
       } catch (error) {
-        const isEarly = error instanceof RefusalError && ['not-ready', 'busy'].includes(error.code);
+        const isEarly = error instanceof RefusalError && error.code === 'not-ready';
         if (!isEarly || clock.nowMs() > deadlineMs) throw error;
       }
     }
   }
 
   /** For a short stay: leadership moves only if the traffic follows it. Resolves when `target` has activated. */
-  moveTraffic(target: string, group: string): Promise<void> {
+  async moveTraffic(target: string, group: string): Promise<void> {
     const { followsLeader } = policyOf(this.#options.vrrpMode);
-    return this.#inTurn(target, 0, () => this.#move([{ name: group }], target, followsLeader));
+    await this.requireTarget(target, 0);
+    await this.#move([group], target, followsLeader);
   }
 
   /** Keeps the other members stepped back while `target` is active. @returns how to stop renewing that */
@@ -101,7 +80,7 @@ export class Switchover {
     const { clock } = this.#node.dependencies;
     let isReleased = false;
     const renew = async (): Promise<void> => {
-      while (!isReleased && !this.#isRunning && this.#isActive(group, target)) {
+      while (!isReleased && this.#isActive(group, target)) {
         await this.#handOver(group, target);
         // A member that has activated just before this handover must not step back for it.
         const active = this.#activeOf(group);
@@ -122,12 +101,17 @@ export class Switchover {
     return !followsLeader && this.#rivalsOf(target, group, status).length > 0;
   }
 
-  /** @throws {RefusalError} If a move to `target` could not begin now. */
-  async requireTarget(target: string): Promise<void> {
-    this.#requireMember(target);
-    this.#requireIdle();
+  /**
+   * @param catchUpMsMax how long to wait for a target whose kernel is not in sync yet
+   * @throws {RefusalError} If a move to `target` could not begin now.
+   */
+  async requireTarget(
+    target: string,
+    catchUpMsMax = this.#options.transferTimeoutMs,
+  ): Promise<void> {
+    this.requireMember(target);
     await requireQuorum(this.#node, 'this node has no quorum');
-    await this.#requireReady(target, 0);
+    await this.#requireReady(target, catchUpMsMax);
   }
 
   /** With the reason that the member reports; null if it reports none. */
@@ -136,24 +120,11 @@ export class Switchover {
     return reason ? `${member} is not ready: ${reason}` : null;
   }
 
-  /** The same as a sentence, only if the reason is a move that has failed there. */
+  /** Why the last move to that member has failed, as a sentence; null if it has no bar. */
   failedMoveOf(member: string): string | null {
-    const hasFailed = this.#board.reportOf(member)?.notReady?.reason === 'move-failed';
-    return hasFailed ? `${this.notReadyText(member)}.` : null;
-  }
-
-  async #inTurn(target: string, catchUpMsMax: number, move: () => Promise<void>): Promise<void> {
-    this.#requireMember(target);
-    this.#requireIdle();
-    this.#asked += 1;
-    if (!this.#isReady(target)) await this.#wait(target, catchUpMsMax);
-    this.#isRunning = true;
-    try {
-      await requireQuorum(this.#node, 'this node has no quorum');
-      await move();
-    } finally {
-      this.#isRunning = false;
-    }
+    const report = this.#board.reportOf(member);
+    if (report?.notReady?.reason === 'move-failed') return `${this.notReadyText(member)}.`;
+    return report?.problems.find(({ code }) => code === 'move-failed')?.message ?? null;
   }
 
   /** @throws {RefusalError} If VRRP would take the VIPs from `target` again, as soon as the others have stopped stepping back. */
@@ -166,19 +137,6 @@ export class Switchover {
         'transfer-failed',
         `the VIPs would not stay on ${target}, because the VRRP priority is higher on ${names}; nothing was moved. Run \`raftwall drain\` on ${names}, or give the firewalls equal priorities`,
       );
-    }
-  }
-
-  /** Before a member is removed. Afterwards it could not hand its flows over, so it would keep the VIPs. */
-  async relieve(member: string, { members, groups }: NodeStatus): Promise<void> {
-    if (policyOf(this.#options.vrrpMode).followsLeader) return;
-    if (!members.some(({ id, reachable }) => id === member && reachable)) return;
-    for (const { name } of groups.filter(({ active }) => active === member)) {
-      const target = members.find(
-        ({ id, ready, vrrpPriorities }) =>
-          id !== member && ready && vrrpPriorities?.[name]?.current !== 0,
-      );
-      if (target !== undefined) await this.run(target.id, name, 0);
     }
   }
 
@@ -195,29 +153,11 @@ export class Switchover {
       .map(({ id }) => id);
   }
 
-  #requireMember(target: string): void {
+  requireMember(target: string): void {
     const { members } = this.#node.parts.consensus.status();
     if (members.some(({ id }) => id === target)) return;
     const known = members.map(({ id }) => id).join(', ');
     throw new RefusalError('unknown-member', `${target} is not a member; the members are ${known}`);
-  }
-
-  #requireIdle(): void {
-    if (this.#isRunning) throw new RefusalError('busy', 'a transfer is already running');
-  }
-
-  #isReady(target: string): boolean {
-    const member = this.#node.dependencies.state.member(target);
-    return member?.synced === true && member.ready;
-  }
-
-  /** Meanwhile another move may be asked for, and then only that one is made. */
-  async #wait(target: string, catchUpMsMax: number): Promise<void> {
-    const asked = this.#asked;
-    await requireQuorum(this.#node, 'this node has no quorum');
-    await this.#requireReady(target, catchUpMsMax);
-    this.#requireIdle();
-    if (asked !== this.#asked) throw new RefusalError('busy', 'another transfer was requested');
   }
 
   /** What a member has just become, it may not have said in the log yet. */
@@ -243,26 +183,22 @@ export class Switchover {
   }
 
   /** Who has authority moves first: VRRP in `follow`, leadership in the other modes. */
-  async #move(
-    groups: readonly { readonly name: string }[],
-    target: string,
-    movesLeader: boolean,
-  ): Promise<void> {
+  async #move(groups: readonly string[], target: string, movesLeader: boolean): Promise<void> {
     const { followsLeader } = policyOf(this.#options.vrrpMode);
     const sinceIndex = this.#node.dependencies.state.activations.decided.at(-1)?.index ?? 0;
-    for (const { name } of groups) {
+    for (const name of groups) {
       if (!this.#isActive(name, target)) await this.#prepare(name, target);
       if (!followsLeader) await this.#untilActivated(name, target, sinceIndex);
     }
     // With several groups, leadership is where the first one is.
-    if (movesLeader && groups[0]?.name === this.#node.options.groups[0]!.name)
+    if (movesLeader && groups[0] === this.#node.options.groups[0]!.name)
       await this.#moveLeadership(target);
     // Without VRRP too: the new leader activates a moment after its election.
-    for (const { name } of groups) await this.#untilActivated(name, target, sinceIndex);
+    for (const name of groups) await this.#untilActivated(name, target, sinceIndex);
   }
 
   #activeOf(group: string): string | null {
-    return activeOf(this.#node.dependencies.state.group(group));
+    return activeNodeOf(this.#node, group);
   }
 
   #isActive(group: string, node: string): boolean {

@@ -9,15 +9,10 @@ import { quorumText } from '../health/facts/quorum.ts';
 import { failoversOf } from '../health/failover-history.ts';
 import { completeReport } from '../health/verify/verify-report.ts';
 import { Drill, type FlowProbe, noProbe } from '../moves/drill/drill.ts';
-import type { MoveBlockers } from '../moves/move-blockers.ts';
-import { Failbacks } from '../moves/supervisor/failbacks.ts';
-import { HandOvers } from '../moves/supervisor/hand-overs.ts';
-import {
-  MoveSupervisor,
-  type MoveSupervisorDependencies,
-} from '../moves/supervisor/move-supervisor.ts';
-import { PlannedMoves } from '../moves/supervisor/planned-moves.ts';
-import { UnplannedMoves } from '../moves/supervisor/unplanned-moves.ts';
+import { MoveBlockers } from '../moves/runner/move-blockers.ts';
+import { Moves } from '../moves/runner/moves.ts';
+import { TargetCheck } from '../moves/runner/target-check.ts';
+import type { TrafficJudge } from '../moves/runner/traffic-judge.ts';
 import { Switchover, type SwitchoverOptions } from '../moves/switchover.ts';
 import type {
   ActivationView,
@@ -42,7 +37,6 @@ import type { Failover } from '../views/health.ts';
 import type { NodeStatus } from '../views/status.ts';
 import { type DrainStore, DrainTerm } from './changes/drain-term.ts';
 import { MemberChanges } from './changes/member-changes.ts';
-import { RemovalDrain } from './changes/removal-drain.ts';
 import { Explainer } from './flows/explainer.ts';
 import { FlowListing, nextIteration } from './flows/flow-listing.ts';
 import { firstKernelCursor, KernelListing } from './flows/kernel-listing.ts';
@@ -56,10 +50,10 @@ import { type HealthSources, StatusBoard } from './status/status-board.ts';
 
 export type AdminOptions = SwitchoverOptions;
 
-export interface AdminSources
-  extends HealthSources,
-    Pick<MoveSupervisorDependencies, 'watchTraffic'> {
-  /** Those that the role machine reads. Without them or the comparison, only a drill is judged. */
+export interface AdminSources extends HealthSources {
+  /** Without it, moves are not judged. */
+  readonly judge?: Pick<TrafficJudge, 'watch'> | undefined;
+  /** Those that the role machine reads. */
   readonly moveBlockers?: MoveBlockers;
   readonly drainStore?: DrainStore;
   verifySets?(members: readonly string[]): Promise<readonly SetVerification[]>;
@@ -74,20 +68,16 @@ const reportMs = 600;
 export class Admin implements AdminPort {
   readonly board: StatusBoard;
   readonly drainTerm: DrainTerm;
+  readonly moves: Moves;
   readonly #options: AdminOptions;
   readonly #node: AdministeredNode;
   readonly #listing: FlowListing;
   readonly #kernelListing: KernelListing | null;
   readonly #newestFlows: NewestFlows;
   readonly #orders: ClusterOrders;
-  readonly #switchover: Switchover;
-  readonly #moves: PlannedMoves;
-  readonly #failbacks: Failbacks | null;
-  readonly #unplannedMoves: UnplannedMoves;
   readonly #drill: Drill;
   readonly #sources: AdminSources | undefined;
   readonly #explainer: Explainer;
-  readonly #removalDrain: RemovalDrain;
   readonly #memberChanges: MemberChanges;
 
   constructor(
@@ -106,41 +96,28 @@ export class Admin implements AdminPort {
     this.#kernelListing = node.parts.flows && new KernelListing(node, node.parts.flows, nextTurn);
     this.#newestFlows = new NewestFlows(node);
     this.#orders = new ClusterOrders(node, new OrderRelay(node), this.#listing);
-    this.#switchover = new Switchover(options, node, this.board);
-    this.#removalDrain = new RemovalDrain(node);
     this.#memberChanges = new MemberChanges(options, node, this.board, sources);
-    const shared = { switchover: this.#switchover, status: () => this.status() };
-    const { moveBlockers: blockers, comparison, watchTraffic } = sources ?? {};
-    const supervisor = new MoveSupervisor(node, { ...shared, watchTraffic });
-    const moves = new PlannedMoves(node, {
+    const switchover = new Switchover(options, node, this.board);
+    const shared = { switchover, status: () => this.status() };
+    this.moves = new Moves(node, {
       ...shared,
-      sources: blockers && comparison && { blockers, comparison },
+      blockers: sources?.moveBlockers ?? new MoveBlockers(node.dependencies.clock),
+      check: new TargetCheck(node, { ...shared, comparison: sources?.comparison }),
+      judge: sources?.judge,
+      onResult: (result) => {
+        this.board.lastMove = result;
+      },
     });
-    this.#moves = moves;
     this.drainTerm = new DrainTerm(node, {
       board: this.board,
       store: sources?.drainStore,
-      undrain: () => moves.undrain(),
+      undrain: () => this.moves.undrain(),
     });
-    this.#drill = new Drill(node, { ...shared, probe, supervisor, moves });
-    if (blockers) {
-      const handOvers = new HandOvers(node, { ...shared, blockers, supervisor });
-      blockers.onHandOver = (group) => handOvers.begin(group);
-    }
-    this.#unplannedMoves = new UnplannedMoves(node, blockers);
-    this.#failbacks = blockers
-      ? new Failbacks(node, { blockers, moves, isSupervising: () => supervisor.isBusy })
-      : null;
+    this.#drill = new Drill(node, { ...shared, probe, runner: this.moves.runner });
   }
 
   status(): NodeStatus {
     return this.board.status();
-  }
-
-  /** Follows the moves that no command has begun. Call it regularly. */
-  checkMoves(): void {
-    this.#failbacks?.check();
-    this.#unplannedMoves.check();
   }
 
   waitForNewFlows(isLocal: boolean): Promise<void> {
@@ -209,34 +186,36 @@ export class Admin implements AdminPort {
     target: string,
     group: string | null = null,
     isForced = false,
+    waitMs?: number,
   ): Promise<readonly DrillTraffic[]> {
-    const catchUpMsMax = this.#options.transferTimeoutMs;
-    return this.#moves.transfer(target, group, { isForced, catchUpMsMax });
+    return this.moves.transfer(target, group, { isForced, waitMs });
   }
 
   drill(request: DrillRequest): Promise<DrillReport> {
     return this.#drill.run(request);
   }
 
-  async drain(isPersistent = false, isForced = false): Promise<void> {
+  async drain(isPersistent = false, isForced = false, waitMs?: number): Promise<DrillTraffic[]> {
     const atMs = Date.now();
     const wasDrained = this.#node.parts.departure.isDrained;
-    await this.#moves.drain(isForced);
+    const traffic = await this.moves.drain({ isForced, waitMs });
     if (!wasDrained) this.#node.events.noteAction({ kind: 'drain', atMs });
     if (isPersistent) await this.drainTerm.keepUntilUndrain();
+    return traffic;
   }
 
-  async drainFor(durationMs: number, isForced = false): Promise<void> {
+  async drainFor(durationMs: number, isForced = false, waitMs?: number): Promise<DrillTraffic[]> {
     const atMs = Date.now();
-    if (!this.status().witness) await this.#moves.drain(isForced);
+    const traffic = this.status().witness ? [] : await this.moves.drain({ isForced, waitMs });
     this.#node.events.noteAction({ kind: 'maintenance', atMs, durationMs });
     await this.drainTerm.keepFor(durationMs);
+    return traffic;
   }
 
   async undrain(): Promise<void> {
     const wasDrained = this.#node.parts.departure.isDrained || this.drainTerm.isMaintenance;
     await this.drainTerm.clear();
-    this.#moves.undrain();
+    this.moves.undrain();
     if (wasDrained) this.#node.events.noteAction({ kind: 'undrain', atMs: Date.now() });
   }
 
@@ -283,14 +262,13 @@ export class Admin implements AdminPort {
       const message = `${change.id} runs, and this node is a clone of its partner. See \`raftwall status\``;
       throw new RefusalError('member-change-failed', message);
     }
-    let isDrained = false;
+    let undrain = async (): Promise<unknown> => undefined;
     try {
       await this.#memberChanges.run(change, async (id) => {
-        isDrained = await throughLog(this.#removalDrain.begin(id, this.status()));
-        await throughLog(this.#switchover.relieve(id, this.status()));
+        undrain = await this.moves.relieve(id);
       });
     } catch (error) {
-      if (isDrained) await this.#removalDrain.undo(change.id);
+      await undrain();
       throw error;
     }
   }

@@ -94,6 +94,15 @@ export interface DrillRequest {
   readonly returns: boolean;
   /** The target is tested even if its rules differ. */
   readonly isForced?: boolean;
+  /** As in `MoveOptions`. */
+  readonly waitMs?: number | undefined;
+}
+
+export interface MoveOptions {
+  /** The target is not checked, and the traffic stays there even if it fails. */
+  readonly isForced: boolean;
+  /** How long nothing may go on before the traffic returns. */
+  readonly waitMs: number | undefined;
 }
 
 /** What a failover drill has shown (ADR 6). */
@@ -104,7 +113,6 @@ export type DrillMove = DrillReport['moves'][number];
 
 /** Whether the live sessions went on through the target of a drill. */
 export type DrillTraffic = NonNullable<DrillReport['traffic']>;
-export type DrillInterface = DrillTraffic['interfaces'][number];
 
 /** What the admin API needs of a running node. What it refuses it rejects with a `RefusalError`. */
 export interface AdminPort {
@@ -153,13 +161,22 @@ export interface AdminPort {
     target: string,
     group?: string | null,
     isForced?: boolean,
+    waitMs?: number,
   ): Promise<readonly DrillTraffic[]>;
   /** Has a ready member take over and, if wanted, gives it back, and measures both; asked of the active node. Rejects with an `RefusalError`. */
   drill(request: DrillRequest): Promise<DrillReport>;
   /** Hands everything over and carries nothing until `undrain`, also not by accident. Rejects with an `RefusalError`. */
-  drain(isPersistent?: boolean, isForced?: boolean): Promise<void>;
+  drain(
+    isPersistent?: boolean,
+    isForced?: boolean,
+    waitMs?: number,
+  ): Promise<readonly DrillTraffic[]>;
   /** Drains, and announces work. Both end at the deadline, or when the node is ready after a reboot. A witness only announces it. */
-  drainFor(durationMs: number, isForced?: boolean): Promise<void>;
+  drainFor(
+    durationMs: number,
+    isForced?: boolean,
+    waitMs?: number,
+  ): Promise<readonly DrillTraffic[]>;
   undrain(): Promise<void>;
   /**
    * Changes who is a member. Only the leader does it: in VRRP's mode `follow` a firewall takes leadership for it, elsewhere the refusal

@@ -310,6 +310,19 @@ export const StatusSchema = Type.Object(
     ),
     // null if the daemon has started beside a kernel that had been in sync.
     restore: Nullable(RestoreSchema),
+    lastMove: Type.Optional(
+      Type.Object(
+        {
+          atMs: Type.Number({ description: 'When it ended, in ms since 1970.' }),
+          move: Type.String({ description: 'Such as `transfer`, `drain` or `failback`.' }),
+          origin: Type.String({ description: 'The firewall that had the traffic before.' }),
+          target: Type.String(),
+          result: OneOf(['passed', 'failed', 'untested']),
+          message: Type.String({ description: 'The reason for the result.' }),
+        },
+        { description: 'The last planned move since this raftwalld has started.' },
+      ),
+    ),
     settings: Type.Optional(
       Type.Object({
         revision: Type.Number({ description: 'Of the cluster settings that this node runs.' }),

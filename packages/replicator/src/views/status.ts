@@ -15,5 +15,6 @@ export type LocalGroupStatus = NonNullable<GroupStatus['local']>;
 export type VrrpStatus = NonNullable<NodeStatus['vrrp']>;
 export type SyncStatus = NonNullable<NodeStatus['sync']>;
 export type SteeringStatus = NonNullable<NodeStatus['steering']>;
+export type LastMove = NonNullable<NodeStatus['lastMove']>;
 export type SetStatus = NonNullable<NodeStatus['sets']>[number];
 export type KernelStatus = NodeStatus['kernel'];

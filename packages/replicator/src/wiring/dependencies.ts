@@ -13,7 +13,7 @@ import type {
 import type { NodeDependencies } from '../cluster/log/node-context.ts';
 import type { Network } from '../health/path-checks/network.ts';
 import type { TakeoverStore } from '../health/path-checks/takeovers.ts';
-import type { MoveBlockers } from '../moves/move-blockers.ts';
+import type { MoveBlockers } from '../moves/runner/move-blockers.ts';
 import type { SteeringKernel } from '../replication/steering/port.ts';
 
 /** The connection to VRRP for one traffic group. */

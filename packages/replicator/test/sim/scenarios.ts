@@ -92,6 +92,8 @@ const scenarios: Readonly<Record<string, readonly string[]>> = {
     ...Object.keys(hiddenFaults),
     ...healthySites,
     ...['transfer', 'drain', 'failback', 'other rules', 'sessions survived a power loss'],
+    ...['overlapping commands', 'restart', 'change of the rules', 'stop with other rules'],
+    ...['few sessions', 'only UDP', 'second try'],
     ...['follow', 'lead', 'strict'].map((it) => `mode ${it}`),
   ],
   verdict: testSize === 'gate' ? verdictChecks : [...verdictChecks, ...verdictCases],

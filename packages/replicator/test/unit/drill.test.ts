@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/cluster/log/command.ts';
 import type { FlowProbe } from '../../src/moves/drill/drill.ts';
-import type { TrafficWatch } from '../../src/moves/supervisor/session-watch.ts';
+import type { TrafficWatch } from '../../src/moves/judge/session-watch.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import type { DrillReport, DrillRequest } from '../../src/views/admin-port.ts';
 import { activeCluster, FakeCluster } from '../support/fake-cluster.ts';
@@ -49,7 +49,7 @@ async function drilled(
     cluster.node('fw1').replicator,
     probe,
     undefined,
-    traffic && { watchTraffic: async () => traffic, problems: () => [], contactOf: () => null },
+    traffic && { judge: { watch: async () => traffic }, problems: () => [], contactOf: () => null },
   );
   const status = vi.spyOn(admin, 'status');
   change(cluster, probe);
@@ -149,23 +149,21 @@ describe('a failover drill', () => {
 
   it.each([
     ['failed', 'fw1'],
-    ['untested', 'fw2'],
-  ] as const)(
-    'that is to stay returns for silent sessions, and ends as %s on %s',
-    async (result, active) => {
-      const traffic = { result, message: '', interfaces: [] };
-      const watch = {
-        follow: async () => true,
-        conclude: vi.fn(async () => traffic),
-        close: vi.fn(),
-      };
-      const { cluster, report } = await drilled({ returns: false }, undefined, watch);
-      expect(report).toMatchObject({ returned: active === 'fw1', traffic });
-      expect(cluster.node('fw1').state.group('default').node).toBe(active);
-      expect(watch.conclude).toHaveBeenCalledWith(true);
-      expect(watch.close).toHaveBeenCalledOnce();
-    },
-  );
+    ['passed', 'fw2'],
+  ] as const)('that is to stay ends as %s on %s', async (result, active) => {
+    const traffic = { result, message: '', interfaces: [] };
+    const conclusion = { target: 'fw2', traffic };
+    const watch = {
+      untilMoved: async () => {},
+      judge: async () => ({ stops: result === 'failed' ? 'all' : 'nothing', conclusion }),
+      afterReturn: async () => conclusion,
+      close: vi.fn(),
+    };
+    const { cluster, report } = await drilled({ returns: false }, undefined, watch);
+    expect(report).toMatchObject({ returned: active === 'fw1', traffic });
+    expect(cluster.node('fw1').state.group('default').node).toBe(active);
+    expect(watch.close).toHaveBeenCalledOnce();
+  });
 
   it('stays where it went if that is wanted, and goes to whom it is told', async () => {
     const { cluster, report } = await drilled({ target: 'fw3', returns: false });

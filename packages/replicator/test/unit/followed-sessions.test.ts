@@ -1,7 +1,7 @@
 import { FlowRecord } from '@raftwall/flow-table';
 import { expect, it } from 'vitest';
-import { FollowedSessions } from '../../src/moves/supervisor/followed-sessions.ts';
-import { noCounts } from '../../src/moves/supervisor/session-history.ts';
+import { FollowedSessions } from '../../src/moves/judge/followed-sessions.ts';
+import { noCounts } from '../../src/moves/judge/session-history.ts';
 
 /** A kernel with one session, whose packets count only under a watched id. */
 async function oneSession() {

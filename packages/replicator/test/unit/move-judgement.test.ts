@@ -1,41 +1,43 @@
 import { describe, expect, it } from 'vitest';
-import type { Mover } from '../../src/moves/supervisor/judgement.ts';
-import { noCounts } from '../../src/moves/supervisor/session-history.ts';
-import { SessionWatch } from '../../src/moves/supervisor/session-watch.ts';
+import { noFindings } from '../../src/moves/judge/rule.ts';
+import { noCounts } from '../../src/moves/judge/session-history.ts';
+import { SessionWatch } from '../../src/moves/judge/session-watch.ts';
 
 /** Where the packets of the client and of the server pass: the origin, the target, dropped by the target, or none. `r`: they only retransmit. `c`: it is closed. */
 type Packets = `${'o' | 't' | 'd' | '-'}${'o' | 't' | 'd' | '-'}${'r' | 'c' | ''}`;
 
 interface Story {
   /** By the time since the move. */
-  readonly moved: (ms: number, session: number) => Packets;
-  readonly returned?: Packets;
+  readonly moved: (ms: number, session: number, announcedAtMs: number) => Packets;
+  readonly returned?: (session: number) => Packets;
   readonly sessions?: number;
+  /** The sessions are spread over so many clients and as many servers. */
+  readonly hosts?: number;
   readonly isTcp?: boolean;
   /** So many of the sessions, the first, are UDP anyway. */
   readonly udpSessions?: number;
-  readonly mover?: Mover;
+  /** So many, the first, have large packets. */
+  readonly largeSessions?: number;
+  readonly mover?: string;
   readonly hookMs?: number;
   readonly targetAnswersMs?: number;
   readonly targetKeepsMs?: number;
   readonly pathFailure?: string;
   readonly arrivalMs?: number;
+  readonly earlierArrivalMs?: number;
+  readonly waitMs?: number;
   readonly isService?: true;
-  /** It does not answer the origin's probe. */
-  readonly deadHost?: 'client' | 'server';
 }
 
-const hosts = ['client', 'server'].map((address) => ({ address, port: 9 }));
-
-async function judge(story: Story) {
-  const { sessions = 10, isTcp = true, mover = 'vrrp', returned = 'oo', hookMs = 0 } = story;
-  const { targetAnswersMs = Infinity, targetKeepsMs = Infinity } = story;
-  const each = <T>(make: (at: number) => T) =>
-    Array.from({ length: sessions }, (_, at) => make(at));
+/** One try. */
+async function tryMove(story: Story, findings = noFindings) {
+  const { sessions = 10, hosts = 1, isTcp = true, mover = 'vrrp', hookMs = 0, waitMs } = story;
+  const { targetAnswersMs = Infinity, targetKeepsMs = Infinity, returned = () => 'oo' } = story;
+  const each = (make) => Array.from({ length: sessions }, (_, at) => make(at));
   const hasTcp = (at: number) => isTcp && at >= (story.udpSessions ?? 0);
   const counts = { origin: each(noCounts), target: each(noCounts) };
-  let nowMs = -1_500;
-  let packetsOf = (at: number) => (nowMs <= 0 ? 'oo' : story.moved(nowMs, at));
+  let [nowMs, announcedAtMs] = [-1_500, -Infinity];
+  let packetsOf = (at: number) => (nowMs <= 0 ? 'oo' : story.moved(nowMs, at, announcedAtMs));
   const send = (at: number, side: number, packets: string) => {
     if (packets[side] === '-') return;
     const isOrigin = packets[side] === 'o';
@@ -47,42 +49,60 @@ async function judge(story: Story) {
     it.exit = [isOrigin ? 'wan' : 'eno1', 'lan'][side];
     if (hasTcp(at)) it.acked = packets.endsWith('r') ? Math.max(1, it.acked) : it.acked + 1;
   };
+  const liveSession = (at: number) => {
+    const size = at < (story.largeSessions ?? 0) ? ' with large packets' : '';
+    const kind = `${hasTcp(at) ? 'TCP' : 'UDP'} sessions${size}`;
+    return {
+      family: 'ipv4',
+      isTcp: hasTcp(at),
+      group: kind,
+      kind,
+      interfaces: ['lan', 'wan'],
+      hosts: ['client', 'server'].map((it) => ({ address: `${it} ${at % hosts}` })),
+      isService: story.isService,
+    };
+  };
+  const scene = { origin: 'fw1', target: 'fw2', mover };
   const watch = new SessionWatch(
-    { origin: 'fw1', target: 'fw2', mover },
-    each(
-      (at) =>
-        ({
-          family: 'ipv4',
-          isTcp: hasTcp(at),
-          interfaces: ['lan', 'wan'],
-          hosts,
-          isService: story.isService,
-        }) as const,
-    ),
+    each(liveSession),
+    { scene, findings, waitMs, takeoverMs: 1_100 },
     {
-      read: async (firewall) => {
-        if (firewall === 'target' && nowMs > targetAnswersMs) throw new Error('it did not answer');
-        return { counts: counts[firewall], isArriving: nowMs < (story.arrivalMs ?? -Infinity) };
+      read: async (firewall, announces) => {
+        if (firewall === 'origin') return { counts: counts.origin, isArriving: false };
+        if (nowMs > targetAnswersMs) throw new Error('it did not answer');
+        if (announces) announcedAtMs = nowMs;
+        const isArriving = nowMs < (story.arrivalMs ?? -Infinity);
+        return { counts: counts.target, isArriving, arrivalMs: story.earlierArrivalMs };
       },
-      isAlive: async ({ address }) => address !== story.deadHost,
+      whereabouts: () => {
+        if (nowMs < 0) return 'pending';
+        return nowMs > targetKeepsMs ? 'over' : 'moved';
+      },
       pathFailure: () => story.pathFailure,
       isHookRunning: () => nowMs < hookMs,
+      nowMs: () => nowMs,
       sleep: async (ms) => {
         nowMs += ms;
         for (const at of counts.origin.keys())
           for (const side of [0, 1]) send(at, side, packetsOf(at));
       },
-      close: async () => undefined,
     },
   );
   await watch.takeBaseline();
-  const mustReturn = await watch.follow(() => {
-    if (nowMs < 0) return 'pending';
-    return nowMs > targetKeepsMs ? 'over' : 'moved';
-  });
+  await watch.untilMoved();
+  const stay = await watch.judge();
   const stayMs = nowMs;
-  packetsOf = () => returned;
-  return { ...(await watch.conclude(true)), mustReturn, stayMs };
+  packetsOf = returned;
+  const returns = stay.stops !== 'nothing';
+  const conclusion = returns ? await watch.afterReturn(true) : stay.conclusion;
+  return { ...conclusion, ...conclusion.traffic, returns, stayMs, ifItStays: stay.conclusion };
+}
+
+/** With a second try of the same story, if the rule asks for one. */
+async function judge(story: Story) {
+  const first = await tryMove(story);
+  if (!first.nextTry) return { ...first, tries: 1 };
+  return { ...(await tryMove(story, first.nextTry)), tries: 2 };
 }
 
 describe("a move's traffic", () => {
@@ -98,17 +118,31 @@ describe("a move's traffic", () => {
     'fails if %i sessions deliver new data in one direction until their first timeout',
     async (late) => {
       const moved = (ms: number, at: number) => (ms <= 750 && at < late ? 'tt' : 'ttr');
-      expect(await judge({ moved })).toMatchObject({ result: 'failed', mustReturn: true });
+      expect(await judge({ moved })).toMatchObject({ result: 'failed', returns: true });
     },
   );
 
   it.each<[string, Story]>([
     ['busy TCP sessions', { moved: () => 'tt' }],
     ['UDP sessions', { moved: () => 'tt', isTcp: false }],
-    ['one session that pauses', { moved: (ms) => (ms < 4_000 ? '--' : 'tt'), sessions: 1 }],
-    ['sessions of which most close', { moved: (_, at) => (at === 0 ? 'tt' : '--') }],
-    ['one server that goes down', { moved: (_, at) => (at === 0 ? 't-r' : 'tt') }],
+    [
+      'sessions of which most close',
+      { moved: (ms, at) => (at === 0 ? 'tt' : ms < 300 ? 'ttc' : '--') },
+    ],
+    ['one server that goes down', { moved: (_, at) => (at % 3 === 0 ? 't-r' : 'tt'), hosts: 3 }],
+    [
+      'one host with many sessions that goes down',
+      { moved: (_, at) => (at % 3 === 0 ? '--' : 'tt'), hosts: 3, sessions: 30 },
+    ],
     ['a router that follows after a second', { moved: (ms) => (ms < 1_500 ? 'to' : 'tt') }],
+    [
+      'M10: a neighbor that misses the broadcasts of two seconds',
+      { moved: (_ms, _at, announcedAtMs) => (announcedAtMs > 2_000 ? 'tt' : 'ot') },
+    ],
+    [
+      'one of several clients that ignores ARP',
+      { moved: (_, at) => (at % 3 === 0 ? 'ot' : 'tt'), hosts: 3 },
+    ],
     [
       'routes that converge slowly',
       { moved: (ms) => (ms < 30_000 ? 'to' : 'tt'), mover: 'routes' },
@@ -123,20 +157,27 @@ describe("a move's traffic", () => {
     ],
     [
       'a pause while a hook runs',
-      { moved: (ms) => (ms < 9_000 ? 't-r' : 'tt'), mover: 'hook', hookMs: 8_000 },
+      { moved: (ms) => (ms < 6_000 ? 't-r' : 'tt'), mover: 'hook', hookMs: 5_000 },
     ],
-    ['a lease that takes 12 s', { moved: (ms) => (ms < 12_000 ? 'd-r' : 'tt'), arrivalMs: 12_500 }],
     [
-      'a lease, after which one session retransmits much later',
-      { moved: (ms, at) => (ms < 12_000 ? 'd-r' : at > 0 ? 'tt' : '--'), arrivalMs: 12_500 },
+      'a lease that takes 12 s, and --wait',
+      { moved: (ms) => (ms < 12_000 ? 'd-r' : 'tt'), arrivalMs: 12_500, waitMs: 20_000 },
     ],
-  ])('passes with %s', async (_, story) => {
-    expect(await judge(story)).toMatchObject({ result: 'passed', mustReturn: false });
+    [
+      'a lease that has taken 12 s before, after which one session retransmits much later',
+      {
+        moved: (ms, at) => (ms < 12_000 ? 'd-r' : at > 0 ? 'tt' : '--'),
+        arrivalMs: 12_500,
+        earlierArrivalMs: 12_000,
+      },
+    ],
+  ])('passes at once with %s', async (_, story) => {
+    expect(await judge(story)).toMatchObject({ result: 'passed', tries: 1, returns: false });
   });
 
   it.each<[string, Story, RegExp]>([
     ['a dead port', { moved: () => 't-r', sessions: 1 }, /to wan \(eno1 on fw2\), but received no/],
-    ['a dead port and UDP', { moved: () => '-t', isTcp: false }, /to lan, but received no/],
+    ['M2: a dead port and UDP', { moved: () => '-t', isTcp: false }, /to lan, but received no/],
     [
       'a dead port, while the server retransmits to the origin',
       { moved: () => 'tor' },
@@ -147,83 +188,103 @@ describe("a move's traffic", () => {
       { moved: (_, at) => (at === 0 ? 'd-' : 'tt') },
       /on lan, but did not forward/,
     ],
-    [
-      'one neighbor that ignores ARP',
-      { moved: (_, at) => (at === 0 ? 'to' : 'tt') },
-      /on wan .* virtual MAC/,
-    ],
-    ['only retransmissions in both directions', { moved: () => 'ttr' }, /stalled on fw2/],
+    ['M1: only retransmissions in both directions', { moved: () => 'ttr' }, /stalled on fw2/],
     ['the same beside a UDP session', { moved: () => 'ttr', udpSessions: 1 }, /stalled on fw2/],
+    [
+      'M4: downloads that hang beside small sessions',
+      { moved: (_, at) => (at < 2 ? '-tr' : 'tt'), largeSessions: 2 },
+      /TCP sessions with large packets to lan.*MTU/,
+    ],
     [
       'unanswered new connections',
       { moved: () => 't-r', sessions: 1, isService: true },
-      /on wan .* gratuitous ARP/,
+      /to wan .* gratuitous ARP/,
     ],
     ['a target that receives nothing', { moved: () => '--' }, /on lan and wan stalled/],
-    [
-      'a last request without an answer',
-      { moved: (ms) => (ms < 500 ? 't-r' : '--') },
-      /sessions on wan .* stalled/,
-    ],
-  ])('fails and returns at once with %s', async (_, story, message) => {
+    ['a last request without an answer', { moved: (ms) => (ms < 500 ? 't-r' : '--') }, /to wan/],
+  ])('returns at once, and fails in the second try, with %s', async (_, story, message) => {
     const traffic = await judge(story);
-    expect(traffic).toMatchObject({ result: 'failed', mustReturn: true });
+    expect(traffic).toMatchObject({ result: 'failed', returns: true, tries: 2 });
     expect(traffic.message).toMatch(message);
     expect(traffic.stayMs).toBeLessThanOrEqual(2_250);
   });
 
+  it('needs no second try if several hosts stop and resume', async () => {
+    const traffic = await judge({ moved: () => 't-r', hosts: 3 });
+    expect(traffic).toMatchObject({ result: 'failed', tries: 1, blame: 'most' });
+  });
+
+  it('blames the target only for some traffic if most goes on', async () => {
+    const story = { moved: (_, at) => (at < 2 ? 't-' : 'tt'), udpSessions: 2 };
+    expect(await judge(story)).toMatchObject({ result: 'failed', blame: 'some' });
+  });
+
+  it('takes a host that has paused in the first try only for chance', async () => {
+    const first = await tryMove({ moved: () => '--', sessions: 1 });
+    expect(first).toMatchObject({ result: 'untested', blame: 'none', returns: true });
+    const second = await tryMove({ moved: () => 'tt', sessions: 1 }, first.nextTry);
+    expect(second).toMatchObject({ result: 'passed', returns: false });
+  });
+
+  it('M11: moves again, without a suspect, if one client is banned on both firewalls', async () => {
+    const moved = (_, at) => (at === 0 ? 'd-' : 'tt');
+    const returned = (at) => (at === 0 ? '--' : 'oo');
+    const first = await tryMove({ moved, returned, udpSessions: 1, hosts: 3 });
+    expect(first).toMatchObject({ blame: 'none', nextTry: { suspects: [] } });
+  });
+
+  it('does not return again for one host of a group that has worked in an earlier try', async () => {
+    const story = { moved: (_, at) => (at === 0 ? '--' : 'tt'), udpSessions: 1 };
+    const traffic = await tryMove(story, { suspects: [], cleared: ['UDP sessions'] });
+    expect(traffic).toMatchObject({ result: 'passed', returns: false });
+  });
+
+  it.each<[string, Story, string]>([
+    ['the only server dies', { moved: () => 't-r', returned: () => 'o-r' }, 'none'],
+    ['the only client dies', { moved: () => '--', returned: () => '--' }, 'none'],
+    [
+      'M6: the target resets',
+      { moved: (ms) => (ms < 300 ? 'd-' : '--'), returned: () => '--' },
+      'most',
+    ],
+  ])('fails without another try if %s', async (_, story, blame) => {
+    expect(await judge(story)).toMatchObject({ result: 'failed', tries: 1, blame });
+  });
+
   it.each<[string, Story]>([
-    ['the only server dies', { moved: () => 't-r', returned: 'o-r', deadHost: 'server' }],
-    ['the only client dies', { moved: () => '--', returned: '--', deadHost: 'client' }],
-    [
-      'a client stops opening connections',
-      { moved: () => '--', returned: '--', sessions: 1, isService: true },
-    ],
+    ['a client stops opening connections', { moved: () => '--', sessions: 1, isService: true }],
     ['the server resets its sessions', { moved: (ms) => (ms < 300 ? '-tc' : '--') }],
-    [
-      'the only session loses four packets',
-      { moved: (ms) => (ms <= 1_000 ? 't-r' : '--'), sessions: 1 },
-    ],
-    ['the target drops a single packet', { moved: (ms) => (ms < 300 ? 'd-' : '--'), sessions: 1 }],
   ])('does not return if %s', async (_, story) => {
-    expect(await judge(story)).toMatchObject({ result: 'untested', mustReturn: false });
+    expect(await judge(story)).toMatchObject({ result: 'untested', returns: false });
   });
 
-  it('fails when the time for a lease is over', async () => {
-    const traffic = await judge({ moved: () => 'd-r', arrivalMs: 30_000 });
-    expect(traffic).toMatchObject({ result: 'failed', mustReturn: true });
-    expect(traffic.stayMs).toBeLessThan(32_000);
+  it.each<[string, Partial<Story>]>([
+    ['a route that never comes', { arrivalMs: 60_000 }],
+    ['a hook that hangs', { mover: 'hook', hookMs: 60_000 }],
+    ['a notify script that fails', { mover: 'scripts' }],
+  ])('M9: has the traffic back within 8 s after %s, and names --wait', async (_, story) => {
+    const traffic = await judge({ moved: () => 'd-r', ...story });
+    expect(traffic).toMatchObject({ result: 'failed', message: expect.stringContaining('--wait') });
+    expect(traffic.stayMs + 1_100).toBeLessThan(8_000);
   });
 
-  it('finds traffic that stays behind and pauses, although the target does not count', async () => {
-    const moved = (ms: number): Packets => (ms > 1_750 && ms < 3_000 ? '--' : 'to');
-    expect(await judge({ moved, targetAnswersMs: -Infinity })).toMatchObject({
-      result: 'failed',
-      message: expect.stringMatching(/on wan .* virtual MAC/),
-    });
+  it.each([
+    ['vrrp', /on wan .* virtual MAC/],
+    ['scripts', /on wan .* notify script/],
+    ['hook', /on wan .* the failover hook/],
+  ])('fails if a router keeps sending to the origin: %s', async (mover, message) => {
+    const traffic = await judge({ moved: () => 'to', mover });
+    expect(traffic).toMatchObject({ result: 'failed', message: expect.stringMatching(message) });
   });
 
-  it('fails if a notify script leaves one network behind', async () => {
-    expect(await judge({ moved: () => 'to', mover: 'scripts' })).toMatchObject({
-      result: 'failed',
-      message: expect.stringMatching(/on wan .* notify script/),
-    });
-  });
-
-  it('fails if a hook leaves one network behind', async () => {
-    expect(await judge({ moved: () => 'to', mover: 'hook' })).toMatchObject({
-      result: 'failed',
-      message: expect.stringMatching(/on wan .* the failover hook/),
-    });
+  it.each<[string, Story, string]>([
+    ['most traffic stops', { moved: () => 't-r' }, 'failed'],
+    ['one host stops', { moved: (_, at) => (at === 0 ? '--' : 'tt'), udpSessions: 1 }, 'untested'],
+  ])('that is forced to stay, and of which %s', async (_, story, result) => {
+    expect((await tryMove(story)).ifItStays.traffic.result).toBe(result);
   });
 
   it.each<[string, Story, RegExp]>([
-    ['all sessions close', { moved: () => '--', returned: '--' }, /no traffic to judge by/],
-    [
-      'one session pauses until the return',
-      { moved: () => '--', sessions: 1 },
-      /no traffic to judge by/,
-    ],
     ['routers keep their paths', { moved: () => 'oo', mover: 'free' }, /kept sending it to fw1/],
     [
       'the target never counts',

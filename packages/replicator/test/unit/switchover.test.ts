@@ -41,21 +41,15 @@ describe('a move to a member that is not ready', () => {
     expect(await moved).toBe('done');
   });
 
-  it('gives way to a later one, to a member that is ready', async () => {
+  it('is the only command meanwhile', async () => {
     const cluster = await withUnheardTarget();
-    const fw1 = cluster.node('fw1');
-    const admin = new Admin({ vrrpMode: 'follow', transferTimeoutMs }, fw1.replicator);
-    const first = admin.transfer('fw2').catch((error: unknown) => error);
+    const admin = new Admin(
+      { vrrpMode: 'follow', transferTimeoutMs },
+      cluster.node('fw1').replicator,
+    );
+    void admin.transfer('fw2').catch(() => undefined);
     await cluster.clock.advance(500);
-    const second = admin.transfer('fw3');
-    await cluster.clock.advance(500);
-    fw1.setVrrp('BACKUP');
-    cluster.node('fw3').setVrrp('MASTER');
-    await cluster.clock.advance(500);
-    await second;
-    cluster.drops = () => false;
-    await cluster.clock.advance(transferTimeoutMs);
-    expect(await first).toMatchObject({ code: 'busy' });
+    await expect(admin.transfer('fw3')).rejects.toMatchObject({ code: 'busy' });
   });
 
   it('is refused when its kernel does not become level in time', async () => {

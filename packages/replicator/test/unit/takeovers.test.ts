@@ -101,18 +101,17 @@ it('P6: neither do the routes of a BGP session that times out after an upgrade',
   ]);
 });
 
-it('a path that comes with the role is awaited for 30 s, and later for twice the time that it took', async () => {
+it('a path that comes with the role may arrive for a minute, and the time that it took is remembered', async () => {
   const firewall = new Firewall().start();
   const isAwaitedAfter = (ms) => firewall.takeovers.isArriving(firewall.nowMs + ms);
   await firewall.be('backup', 2_000);
   await firewall.be('master', 4_000, [gap]);
-  expect([25_000, 27_000].map(isAwaitedAfter)).toEqual([true, false]);
+  expect([55_000, 57_000].map(isAwaitedAfter)).toEqual([true, false]);
   firewall.takeovers.onAnswers([{ link: 'wan', address: '203.0.113.5' }], firewall.nowMs);
   expect(isAwaitedAfter(0)).toBe(false);
   await firewall.be('backup', 2_000);
   await firewall.start('second boot').be('backup', 2_000);
-  await firewall.be('master', 1_000, [gap]);
-  expect([6_000, 8_000].map(isAwaitedAfter)).toEqual([true, false]);
+  expect(firewall.takeovers.arrivedAfterMs).toBe(4_000);
 });
 
 it('answered traffic proves a gap, until the next takeover', async () => {

@@ -58,7 +58,7 @@ it.each([
   let blockers = null;
   await resultsAfter(({ active, standbys }) => {
     blockers = standbys[0].daemon.moveBlockers;
-    blockers.noteFailure('Sessions stalled.');
+    blockers.noteFailure({ message: 'Sessions stalled.', blame: 'most' });
     active.losePower();
   }, hasTraffic);
   expect(blockers.failure).toBe(failure);

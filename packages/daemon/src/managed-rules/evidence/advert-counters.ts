@@ -1,7 +1,7 @@
 import type { VrrpInstance } from '@raftwall/keepalived/conf';
-import { deleteTable } from '@raftwall/netlink';
 import { DRILL_TABLE, NFPROTO_INET } from '@raftwall/netlink/constants';
 import { countedElements, listLinks } from '@raftwall/netlink/internal';
+import { removeCountingTable } from '../../kernel/counting-table.ts';
 import { runTool } from '../../runtime/tool-output.ts';
 import { block, setOf } from '../../steering/nft-text.ts';
 
@@ -34,12 +34,9 @@ export async function startCounting(instances: readonly VrrpInstance[]): Promise
         (it) => `${it} ${onDevice} add @${stage}${at} { iif counter }`,
       );
     });
+  const sets = instances.flatMap((_, at) => Object.keys(priorities).map((it) => `${it}${at}`));
   const table = block(`table inet ${DRILL_TABLE}`, [
-    ...instances.flatMap((_, at) =>
-      Object.keys(priorities).map(
-        (it) => `set ${it}${at} { typeof iif; size 256; flags dynamic; }`,
-      ),
-    ),
+    ...sets.map((it) => `set ${it} { typeof iif; size 256; flags dynamic; }`),
     ...chains.map(([hook, stage, key]) =>
       block(`chain at_${hook}`, [
         `type filter hook ${hook} priority ${priorities[stage]};`,
@@ -49,12 +46,14 @@ export async function startCounting(instances: readonly VrrpInstance[]): Promise
     ),
   ]);
   await stopCounting();
-  const { error } = await runTool('nft', ['-f', '-'], { input: table });
+  // The sets of an earlier change may be left.
+  const flushes = sets.map((it) => `flush set inet ${DRILL_TABLE} ${it}`);
+  const { error } = await runTool('nft', ['-f', '-'], { input: [table, ...flushes].join('\n') });
   if (error !== null) throw new Error(error);
 }
 
 export async function stopCounting(): Promise<void> {
-  await deleteTable(DRILL_TABLE, NFPROTO_INET);
+  await removeCountingTable('inet');
 }
 
 /** @param at the instance's place in the list of `startCounting` */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RulesWatch, TrafficJudge } from '@raftwall/replicator';
+import type { RulesWatch } from '@raftwall/replicator';
 import type { ControlProtocol } from '../../rules/control-packets.ts';
 import type { RulesetTexts } from '../../rules/rule-lines.ts';
 import type { RulesetWatch } from '../../rules/ruleset-watch.ts';
@@ -13,7 +13,8 @@ import { linkFailures, type MemberLink, workingLinks } from './member-links.ts';
 
 /** The parts that a witness lacks. */
 export interface WatchedFirewall {
-  readonly judge: TrafficJudge;
+  /** Waits until no move uses this firewall. None begins until the watch is closed. */
+  readonly watchSessions: (id: string) => Promise<RulesWatch>;
   readonly ruleset: Pick<RulesetWatch, 'texts' | 'refresh'>;
   readonly instances: () => readonly RunningInstance[];
   readonly protocols: () => Promise<readonly ControlProtocol[]>;
@@ -56,7 +57,7 @@ export class ChangeWatch {
     const { firewall, links } = this.#dependencies;
     [this.#links, this.#sessions] = await Promise.all([
       workingLinks(links()),
-      firewall?.judge.watchRules(this.id),
+      firewall?.watchSessions(this.id),
     ]);
     if (firewall === null) return;
     if (this.#request.filtersOwnPackets) {

@@ -29,7 +29,10 @@ export type Action = { readonly atMs: number } & (
   | { readonly kind: 'maintenance-ended'; readonly isBack: boolean }
   | {
       readonly kind: 'move';
-      readonly move: 'transfer' | 'drain' | 'failback' | 'drill' | 'hand-over' | 'failover';
+      /** A kind of planned move, or `failover`. */
+      readonly move: string;
+      /** How often the traffic went to the target. Default: 1. */
+      readonly tries?: number;
       readonly isForced?: boolean | undefined;
       readonly origin: string;
       readonly target: string;
@@ -39,6 +42,7 @@ export type Action = { readonly atMs: number } & (
       readonly isUndone: boolean;
     }
   | { readonly kind: 'failback-waits'; readonly origin: string; readonly difference: string }
+  | { readonly kind: 'stop-keeps'; readonly reason: string }
   | { readonly kind: 'forced-removal'; readonly member: string }
   | { readonly kind: 'limit'; readonly flowsMax: number }
   | (Deleted & {

@@ -113,6 +113,10 @@ export class PathChecks {
     });
   }
 
+  get arrivalMs(): number {
+    return this.#takeovers.arrivedAfterMs;
+  }
+
   /** As in `Takeovers`. */
   get isArriving(): boolean {
     return this.#takeovers.isArriving(this.#dependencies.clock.nowMs());

@@ -53,8 +53,6 @@ export interface Gap {
 
 /** A part that arrives within this time after a takeover has the origin `role`. */
 const arrivalMs = 60_000;
-/** How long a move waits for a path that comes with the role: the first time, and at least. */
-const patienceMs = { first: 30_000, min: 5_000 } as const;
 /** A part that disappears within this time after the state BACKUP has begun counts as removed by a notify script. */
 const removalMs = 1_000;
 /** How long a former MASTER may keep a part before it counts as `standby`. A routing daemon waits for its hold time. */
@@ -206,11 +204,14 @@ export class Takeovers {
     return isOpen ? this.#gaps.map((it) => it.link) : [];
   }
 
+  /** The longest time that a path has needed after a takeover; 0 if none has arrived yet. */
+  get arrivedAfterMs(): number {
+    return this.#arrivedAfterMs ?? 0;
+  }
+
   /** Whether a path that this MASTER lacked as a standby may still be on its way, as with a lease or a routing daemon. */
   isArriving(nowMs: number): boolean {
-    const before = this.#arrivedAfterMs;
-    const waitMs = before === undefined ? patienceMs.first : Math.max(patienceMs.min, 2 * before);
-    const isEarly = nowMs < this.#sinceMs + Math.min(waitMs, arrivalMs);
+    const isEarly = nowMs < this.#sinceMs + arrivalMs;
     return this.#role === 'master' && isEarly && this.#gaps.some(isMissing);
   }
 

@@ -50,11 +50,11 @@ export const pathKinds = {
   },
   'move-failed': {
     severity: 'error',
-    title: 'Sessions have failed on the firewall that has the traffic',
+    title: 'Sessions have failed on a firewall',
     cause:
-      'Live sessions stopped when they moved to that firewall. It has the traffic because the move was forced, or because the other firewall has a fault too.',
+      'Live sessions stopped when they moved to that firewall. If it still has the traffic, the move was forced, or the other firewall has a fault too. If most sessions went on there, it remains a standby.',
     remedy:
-      'Move the traffic away with `raftwall drain` on that firewall, and repair what the message names. After `raftwall undrain`, test it with `raftwall drill` on the MASTER.',
+      'If that firewall has the traffic, move it away with `raftwall drain` there. Repair what the message names. After `raftwall undrain`, test it with `raftwall drill` on the MASTER.',
     follows: [{ codes: ['path-failed'], scope: 'same-member' }],
     showAfterMs: momentMs,
     isShared: true,

@@ -5,8 +5,9 @@ import { activeOf } from '../../cluster/role/state.ts';
 import type { DrillMove, DrillReport, DrillRequest } from '../../views/admin-port.ts';
 import type { NodeStatus } from '../../views/status.ts';
 import type { MovingNode } from '../moving-node.ts';
-import type { MoveSupervisor } from '../supervisor/move-supervisor.ts';
-import type { PlannedMoves } from '../supervisor/planned-moves.ts';
+import type { Carrier } from '../runner/carriers.ts';
+import type { MoveRunner } from '../runner/move-runner.ts';
+import { trafficOf } from '../runner/moves.ts';
 import { type Switchover, unknownGroup } from '../switchover.ts';
 import { MoveWatch } from './move-watch.ts';
 
@@ -26,8 +27,7 @@ export interface DrillDependencies {
   readonly probe: FlowProbe;
   readonly status: () => NodeStatus;
   readonly switchover: Switchover;
-  readonly supervisor: MoveSupervisor;
-  readonly moves: Pick<PlannedMoves, 'requireNoWorse' | 'clearFailure'>;
+  readonly runner: MoveRunner;
 }
 
 interface Plan {
@@ -38,13 +38,9 @@ interface Plan {
   readonly returns: boolean;
   /** Sessions suffer on the target, so nothing waits for the probe any longer. */
   mustReturn: boolean;
-}
-
-/** The traffic is on the target. */
-interface Visit {
-  readonly there: DrillMove;
-  /** Until then, a firewall with a higher priority leaves it there. */
-  readonly release: () => Promise<void>;
+  /** The times of the last try. */
+  there?: DrillMove;
+  back?: DrillMove | undefined;
 }
 
 const lookMs = 2;
@@ -57,7 +53,6 @@ const lastPacketMs = 3_000;
 export class Drill {
   readonly #node: MovingNode;
   readonly #dependencies: DrillDependencies;
-  #isRunning = false;
 
   constructor(node: MovingNode, dependencies: DrillDependencies) {
     this.#node = node;
@@ -65,86 +60,73 @@ export class Drill {
   }
 
   /** @throws {RefusalError} If it cannot begin, or the first move failed. */
-  async run({ returns, isForced = false, ...request }: DrillRequest): Promise<DrillReport> {
-    const { groups } = this.#node.options;
-    const { status, switchover, moves } = this.#dependencies;
+  async run({ returns, isForced, waitMs, ...request }: DrillRequest): Promise<DrillReport> {
+    const { groups, node } = this.#node.options;
+    const { status, switchover, runner } = this.#dependencies;
     const group = request.group ?? groups[0]!.name;
     const addresses = groups.find(({ name }) => name === group)?.virtualAddresses;
     if (addresses === undefined) throw unknownGroup(group, groups);
-    if (this.#isRunning) throw new RefusalError('busy', 'a drill is already running');
     const target = request.target ?? this.#anyReady();
     this.#requireActive(group, target);
     if (!returns) switchover.requireLasting(target, group, status());
-    this.#isRunning = true;
-    try {
-      if (!isForced) await moves.requireNoWorse(target, [group]);
-      await moves.clearFailure(target);
-      await switchover.requireTarget(target);
-      const address = addresses[0] ?? null;
-      return await this.#perform({ group, address, target, returns, mustReturn: false });
-    } finally {
-      this.#isRunning = false;
-    }
-  }
-
-  async #perform(plan: Plan): Promise<DrillReport> {
-    const { group, target } = plan;
-    const { supervisor, switchover } = this.#dependencies;
-    const { node } = this.#node.options;
-    let visit: Promise<Visit> | undefined;
-    let back: DrillMove | undefined;
-    const guarded = await supervisor.begin(
-      { id: this.#node.newId(), kind: 'drill', groups: [group], targets: [target] },
-      {
-        isAlways: plan.returns,
-        onJudged: async (mustReturn) => {
-          plan.mustReturn = mustReturn;
-          await visit?.then(
-            ({ release }) => release(),
-            () => 'is thrown below',
-          );
-        },
-        run: async () => {
-          const moveBack = (): Promise<void> => throughLog(switchover.run(node, group, 0));
-          // The wait for this node's readiness is no part of the move.
-          back = await switchover.whenReady(() => this.#timed(plan, target, node, moveBack));
-        },
-      },
-    );
-    visit = this.#visit(plan);
-    visit.catch(guarded.cancel);
-    const { traffic, hasReturned, returnError } = await guarded.outcome;
-    const { there } = await visit;
-    const stays = !plan.returns && traffic?.result !== 'failed';
-    // Leadership follows now. So does the traffic, if it had returned for sessions that turned out to be idle.
-    if (stays) await switchover.runWhenReady(target, group);
+    const plan: Plan = { group, address: addresses[0] ?? null, target, returns, mustReturn: false };
+    const move = {
+      id: this.#node.newId(),
+      origin: node,
+      target,
+      groups: [group],
+      isForced,
+      waitMs,
+    };
+    const {
+      conclusion,
+      hasReturned = false,
+      returnError,
+      refusal,
+    } = await runner.run({ ...move, kind: 'drill', alwaysReturns: returns }, this.#carrier(plan));
+    if (refusal?.code === 'elsewhere') this.#requireActive(group, target);
+    if (refusal !== undefined) trafficOf({ refusal }, node);
+    const { there, back } = plan;
     const remarks = [
       returnError && `${group} was not moved back: ${returnError}`,
-      plan.mustReturn ? null : remarkOn(there),
+      plan.mustReturn || !there ? null : remarkOn(there),
       back && untimedRemark(back),
     ];
     return {
       group,
       virtualAddress: plan.address,
-      moves: stays || back === undefined ? [there] : [there, back],
-      returned: hasReturned && !stays,
+      moves: [there ?? [], back ?? []].flat(),
+      returned: hasReturned,
       remark: remarks.filter(Boolean).join('; ') || null,
-      ...(traffic && { traffic }),
+      ...(conclusion && { traffic: conclusion.traffic }),
     };
   }
 
-  async #visit(plan: Plan): Promise<Visit> {
-    const { group, target } = plan;
+  #carrier(plan: Plan): Carrier {
+    const { group, target, returns } = plan;
     const { switchover, status } = this.#dependencies;
-    // The choice of sessions has taken some seconds.
-    this.#requireActive(group, target);
-    const needsPin = plan.returns && switchover.mayBePreempted(target, group, status());
+    const { node } = this.#node.options;
+    /** Until it is called, a firewall with a higher priority leaves the traffic on the target. */
     let release = async (): Promise<void> => undefined;
-    const there = await this.#timed(plan, this.#node.options.node, target, async () => {
-      await throughLog(switchover.moveTraffic(target, group));
-      if (needsPin) release = switchover.pin(target, group);
-    });
-    return { there, release };
+    return {
+      go: async () => {
+        const needsPin = returns && switchover.mayBePreempted(target, group, status());
+        [plan.mustReturn, plan.back] = [false, undefined];
+        plan.there = await this.#timed(plan, node, target, async () => {
+          await throughLog(
+            returns ? switchover.moveTraffic(target, group) : switchover.run(target, [group], 0),
+          );
+          if (needsPin) release = switchover.pin(target, group);
+        });
+      },
+      back: async (_plan, _target, isUrgent) => {
+        plan.mustReturn = isUrgent;
+        await release();
+        const moveBack = (): Promise<void> => throughLog(switchover.run(node, [group], 0));
+        // The wait for this node's readiness is no part of the move.
+        plan.back = await switchover.whenReady(() => this.#timed(plan, target, node, moveBack));
+      },
+    };
   }
 
   async #timed(

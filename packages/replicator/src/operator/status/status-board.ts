@@ -23,9 +23,15 @@ import { emptyMemory, healthOf, judge } from '../../health/judge/judge.ts';
 import { mergedStatus, type PathStatus } from '../../health/path-checks/findings.ts';
 import { problem } from '../../health/registry/problems.ts';
 import { decodeReport, encodeReport, lossyModesOf, type Report } from '../../health/report.ts';
-import type { MoveBlockers } from '../../moves/move-blockers.ts';
+import type { MoveBlockers } from '../../moves/runner/move-blockers.ts';
 import type { Health, Problem } from '../../views/health.ts';
-import type { BareStatus, GroupStatus, MemberStatus, NodeStatus } from '../../views/status.ts';
+import type {
+  BareStatus,
+  GroupStatus,
+  LastMove,
+  MemberStatus,
+  NodeStatus,
+} from '../../views/status.ts';
 import type { AdministeredNode, KernelSide } from '../member/administered-node.ts';
 
 /** What the health depends on outside the replicator. */
@@ -81,6 +87,7 @@ export class StatusBoard {
   #harmProblems: readonly Problem[] = [];
   #masters: MasterTimes = new Map();
   readonly #startedAtMs: number;
+  lastMove: LastMove | null = null;
   #memory = emptyMemory;
   /** null without a `HealthWatch`. */
   #checkedAtMs: number | null = null;
@@ -164,7 +171,10 @@ export class StatusBoard {
       this.#checkedAtMs === null
         ? healthOf(status, evidence)
         : judge(this.#memory, factsOf(status, evidence), this.#checkedAtMs).health;
-    return this.#withHealth(reading, health);
+    return {
+      ...this.#withHealth(reading, health),
+      ...(this.lastMove && { lastMove: this.lastMove }),
+    };
   }
 
   /** Reads the status, and advances every memory that it depends on. */

@@ -461,7 +461,7 @@ export class TrafficGroup {
       failedMove: moveBlockers?.failure ?? null,
       blocksFailback:
         moveBlockers?.allowsFailback(this.name, state.group(this.name).epoch) === false,
-      isReclaiming: moveBlockers?.isReclaiming(this.name) === true,
+      isReclaiming: moveBlockers?.reclaimed.has(this.name) === true,
     };
   }
 

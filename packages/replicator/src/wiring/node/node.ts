@@ -111,8 +111,8 @@ export class ClusterNode<Options extends NodeOptions, Dependencies extends NodeD
   }
 
   /** Hands traffic and leadership over before the daemon exits. */
-  async leave(): Promise<void> {
-    await this.parts.departure.leave();
+  async leave(successors?: readonly string[]): Promise<void> {
+    await this.parts.departure.leave(successors);
     await this.parts.firewall?.restore?.saved.leave();
     await this.parts.firewall?.restore?.stamps.flush();
   }

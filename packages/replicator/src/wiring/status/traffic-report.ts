@@ -42,11 +42,13 @@ function pathProblems({ groups, options }: Firewall): Problem[] {
     .map((it) => pathProblem(options.node, it));
 }
 
-/** A standby gives the same failure as its not-ready reason. */
+/** A standby on which most traffic has failed gives that as its not-ready reason instead. */
 function moveProblems({ context, groups, options: { node } }: Firewall): Problem[] {
-  const failure = context.moveBlockers?.failure;
-  if (!failure || !groups.some(({ activity }) => activity.mastering)) return [];
-  const text = `${node} has the traffic, although the last move to it has failed. ${failure}`;
+  const { blame = 'none', message } = context.moveBlockers?.bar ?? {};
+  const isMaster = groups.some(({ activity }) => activity.mastering);
+  if (blame === 'none' || (blame === 'most' && !isMaster)) return [];
+  const role = isMaster ? 'has the traffic' : 'remains a standby';
+  const text = `${node} ${role}, although the last move to it has failed. ${message}`;
   return [problem('move-failed', node, text)];
 }
 

@@ -5,6 +5,10 @@ import { opposite, SessionHistory, type Side, sides } from './session-history.ts
 export interface LiveSession {
   readonly family: 'ipv4' | 'ipv6';
   readonly isTcp: boolean;
+  /** What a broken firewall could treat alike: the IP version, the two interfaces and the `kind`. */
+  readonly group: string;
+  /** For messages, such as `UDP sessions` or `TCP sessions with large packets`. */
+  readonly kind: string;
   /** The origin's interface to each side. */
   readonly interfaces: readonly [string, string];
   /** The client and the server, by their real addresses. */
@@ -12,6 +16,23 @@ export interface LiveSession {
   /** It stands for all new connections to one server. The client is one of many. */
   readonly isService?: true;
 }
+
+/**
+ * What has become of a session since the move.
+ *
+ * - `neutral`: a host has closed it, or it has too few packets to tell.
+ * - `pending`: it was busy, and may still go on.
+ * - `behind`: it goes on, but a neighbor still sends its packets to the origin. `left-behind`: the same, after the neighbors' time to follow.
+ * - `unforwarded`: the target receives its packets, and forwards none.
+ */
+export type SessionState =
+  | 'goes-on'
+  | 'neutral'
+  | 'pending'
+  | 'behind'
+  | 'left-behind'
+  | 'stopped'
+  | 'unforwarded';
 
 /** The least time between two rounds. Waits are counted in rounds, so that a stall of the machines does not use them up. */
 export const roundMs = 250;
@@ -47,21 +68,40 @@ export class WatchedSession {
     this.#settledRound = round;
   }
 
-  /** A hook, a lease or a routing daemon is still at work. TCP pauses for a long time after that, so silence means nothing any more. */
-  noteSettling(round: number): void {
+  /** A hook, a lease or a routing daemon has done its work. If that took long, TCP has backed off, and silence means nothing any more. */
+  noteSettled(round: number): void {
     this.#settledRound = round;
     this.#isBusy &&= round - this.#movedRound < pauseRounds;
   }
 
-  /** An endpoint sends to the target, and the session has not gone on yet. */
-  get isWaiting(): boolean {
-    return !this.hasContinued && sides.some((side) => this.target.arrived[side].last > 0);
+  /** @param dueRound the neighbors should have followed the move by then */
+  stateAt(round: number, dueRound: number): SessionState {
+    if (sides.some((side) => this.#isDropped(side, round))) return 'unforwarded';
+    if (this.isSilent(round) || this.#isUnanswered(round)) return 'stopped';
+    const throughOrigin = this.#lastThroughOrigin;
+    if (throughOrigin > dueRound) return 'left-behind';
+    if (throughOrigin > this.#movedRound + answerRounds) return 'behind';
+    if (this.hasContinued) return 'goes-on';
+    const isAwaited =
+      this.#isBusy && !this.#isClosed && round - this.#movedRound <= pauseRounds + 1;
+    return isAwaited ? 'pending' : 'neutral';
   }
 
-  /** Whether a firewall has lately received a packet of this side. */
-  isSending(side: Side, round: number): boolean {
-    const last = Math.max(this.origin.arrived[side].last, this.target.arrived[side].last);
-    return last > Math.max(this.#movedRound + 1, round - pauseRounds);
+  /** Some of its packets still passed the origin a moment ago. */
+  hasJustPassedOrigin(round: number): boolean {
+    return this.#lastThroughOrigin > Math.max(this.#movedRound + 1, round - 2 * pauseRounds);
+  }
+
+  /** The target has received packets of this side, and forwarded none. */
+  isUnforwarded(side: Side): boolean {
+    const { arrived, forwarded } = this.target;
+    return arrived[side].last > 0 && forwarded[side].last === 0;
+  }
+
+  /** The target has refused a packet, and no host has sent another since the return. So the target has answered with a reset. */
+  wasEndedByTarget(returnRound: number): boolean {
+    const isSending = sides.some((side) => this.origin.arrived[side].last > returnRound);
+    return !isSending && sides.some((side) => this.isUnforwarded(side));
   }
 
   /** It went on through the target. Packets that were under way during the move do not prove that. */
@@ -76,7 +116,7 @@ export class WatchedSession {
   }
 
   /** The last round in which this side still sent through the origin; 0 if it has changed to the target. */
-  lastMisdirected(side: Side): number {
+  #lastMisdirected(side: Side): number {
     // Clients that use the origin's own address as their gateway are not meant to move.
     if (this.live.isService) return 0;
     const { last } = this.origin.forwarded[side];
@@ -85,13 +125,17 @@ export class WatchedSession {
     return this.live.isTcp && this.#isBusy ? Math.min(last, this.#lastProgress) : last;
   }
 
+  get #lastThroughOrigin(): number {
+    return Math.max(this.#lastMisdirected(0), this.#lastMisdirected(1));
+  }
+
   /** The target keeps receiving packets of this side, and forwards none. */
-  isDropped(side: Side, round: number): boolean {
+  #isDropped(side: Side, round: number): boolean {
     const [first, second] = this.target.arrived[side].rounds.filter(
       (it) => it > this.#settledRound,
     );
     const isRepeated = second !== undefined && round - first! >= answerRounds;
-    return isRepeated && this.target.forwarded[side].last === 0;
+    return isRepeated && this.isUnforwarded(side) && !this.origin.isClosed;
   }
 
   /** The target forwards packets to this side, and has received none from it. */
@@ -99,14 +143,20 @@ export class WatchedSession {
     return this.target.arrived[side].last === 0 && this.target.forwarded[opposite(side)].last > 0;
   }
 
-  /** In how many rounds the other side has sent again, and no firewall got the answer that is due. 0 if that may be chance. */
-  unansweredRounds(side: Side, round: number): number {
-    if (this.#isClosed || !this.isOneWay(side) || !(this.live.isTcp || this.#isBusy)) return 0;
-    const answered = Math.max(this.lastMisdirected(side), this.#lastProgress, this.#settledRound);
-    const overdue = this.target.forwarded[opposite(side)].rounds.filter(
-      (it) => it > answered && round - it >= answerRounds,
+  /** A TCP endpoint keeps sending through the target, and nothing is acknowledged. That needs no steady traffic before the move. */
+  #isUnanswered(round: number): boolean {
+    if (!this.live.isTcp || this.#isClosed || this.hasContinued) return false;
+    const answered = Math.max(this.#lastProgress, this.#settledRound);
+    const isOverdue = (it: number): boolean => it > answered && round - it >= answerRounds;
+    return this.target.forwarded.some(
+      ({ rounds }) => rounds.filter(isOverdue).length >= repeatsMin,
     );
-    return overdue.length >= repeatsMin ? overdue.length : 0;
+  }
+
+  /** Whether a firewall has lately received a packet of the client. */
+  #isClientSending(round: number): boolean {
+    const last = Math.max(this.origin.arrived[0].last, this.target.arrived[0].last);
+    return last > Math.max(this.#movedRound + 1, round - pauseRounds);
   }
 
   /** It has stopped since the move. That may also be its own end or pause. */
@@ -117,7 +167,7 @@ export class WatchedSession {
     const last = this.live.isTcp ? this.#lastProgress : Math.min(...lastPackets);
     // A client may stop opening connections at any time, and a download may have finished just before the move.
     const hasStoppedAtMove = !this.live.isService && last >= this.#movedRound - answerRounds;
-    if (!hasStoppedAtMove && !this.isSending(0, round)) return false;
+    if (!hasStoppedAtMove && !this.#isClientSending(round)) return false;
     return this.#isBusy && !this.#isClosed && !this.hasContinued && round - last >= pauseRounds;
   }
 

@@ -10,8 +10,7 @@ import { type Reading, reasonOf } from './session-watch.ts';
 export interface CounterServiceDependencies extends Pick<NodeContext, 'clock' | 'logger'> {
   readonly calls: PeerCalls;
   readonly kernel: CountingKernel;
-  /** As in a `Reading`. */
-  readonly isArriving: () => boolean;
+  readonly arrival: () => Omit<Reading, 'counts'>;
 }
 
 type Request =
@@ -20,7 +19,8 @@ type Request =
       readonly keys: readonly string[];
       readonly services: readonly Endpoint[];
     }
-  | { readonly verb: 'read' | 'end' };
+  | { readonly verb: 'read'; readonly announces: boolean }
+  | { readonly verb: 'end' };
 
 interface Answer extends Partial<Reading> {
   readonly error?: string;
@@ -45,7 +45,7 @@ const leaseMs = 60_000;
 /** `watch` reads the whole conntrack table. */
 const answerMs = { watch: 30_000, read: 2_000, end: 1_000 } as const;
 
-/** Lends this firewall's counter to one move at a time, which another member may be judging. */
+/** Lends this firewall's counter to a move, which another member may be judging. The machine of moves lets only one have it at a time. */
 export class CounterService {
   readonly #dependencies: CounterServiceDependencies;
   readonly #turns = new Turns();
@@ -68,14 +68,11 @@ export class CounterService {
     return answer;
   }
 
-  get isLeased(): boolean {
-    return this.#lease !== null;
-  }
-
-  /** Takes or renews the lease. @throws {Error} If another move has it. */
+  /** Takes or renews the lease. Another move's lease is left over from an origin that has died, and ends. */
   use<T>(drill: string, work: (lease: Lease) => Promise<T>): Promise<T> {
     const { clock, kernel } = this.#dependencies;
     return this.#turns.take(async () => {
+      if (this.#lease?.drill !== drill) await this.#remove();
       this.#lease ??= {
         drill,
         counter: await kernel.newCounter(),
@@ -83,7 +80,6 @@ export class CounterService {
         cancelExpiry: () => undefined,
         sessions: null,
       };
-      if (this.#lease.drill !== drill) throw new Error('another move is being judged there');
       this.#lease.cancelExpiry();
       this.#lease.cancelExpiry = clock.setTimer(leaseMs, () => void this.end(drill));
       return await work(this.#lease);
@@ -102,26 +98,29 @@ export class CounterService {
   }
 
   read(drill: string): Promise<Reading> {
+    if (this.#lease?.drill !== drill) return Promise.reject(new Error('its counters were removed'));
     return this.use(drill, async ({ sessions }) => {
       if (sessions === null) throw new Error('its counters were removed');
-      return { counts: await sessions.read(), isArriving: this.#dependencies.isArriving() };
+      return { counts: await sessions.read(), ...this.#dependencies.arrival() };
     });
   }
 
   /** @param drill default: any */
   end(drill?: string): Promise<void> {
     return this.#turns.take(async () => {
-      const lease = this.#lease;
-      if (lease === null || (drill ?? lease.drill) !== lease.drill) return;
-      this.#lease = null;
-      lease.cancelExpiry();
-      await lease.lookup.stop();
-      await lease.counter.remove().catch((error) => {
-        this.#dependencies.logger.warn(
-          {},
-          `Could not remove the counters of a move: ${reasonOf(error)}`,
-        );
-      });
+      if (drill === undefined || drill === this.#lease?.drill) await this.#remove();
+    });
+  }
+
+  async #remove(): Promise<void> {
+    const lease = this.#lease;
+    if (lease === null) return;
+    this.#lease = null;
+    lease.cancelExpiry();
+    await lease.lookup.stop();
+    await lease.counter.remove().catch((error) => {
+      const message = `Could not remove the counters of a move: ${reasonOf(error)}`;
+      this.#dependencies.logger.warn({}, message);
     });
   }
 
@@ -135,6 +134,7 @@ export class CounterService {
         );
         return {};
       case 'read':
+        if (request.announces) this.#dependencies.kernel.announce();
         return await this.read(request.drill);
       case 'end':
         await this.end(request.drill);

@@ -1,14 +1,13 @@
 import { until } from '../../base/tasks.ts';
-import { activeOf } from '../../cluster/role/state.ts';
-import type { MovingNode } from '../moving-node.ts';
-import type { MoveState, WatchedMove } from './session-watch.ts';
-import type { MovePlan } from './supervisor-topic.ts';
+import type { Whereabouts } from '../judge/session-watch.ts';
+import type { MovePlan } from '../machine/state.ts';
+import { activeNodeOf, type MovingNode } from '../moving-node.ts';
 
 /** VRRP has moved the VIPs by then, even with a long advertisement interval. */
 export const pendingMs = 30_000;
 
 /** Follows in the log where the traffic of a planned move is. */
-export class MoveProgress implements WatchedMove {
+export class MoveProgress {
   readonly plan: MovePlan;
   /** The firewall that has got the traffic. Before the move, the first that may. */
   target: string;
@@ -23,7 +22,7 @@ export class MoveProgress implements WatchedMove {
     this.target = plan.targets[0]!;
   }
 
-  get state(): MoveState {
+  get state(): Whereabouts {
     const { state, clock } = this.#node.dependencies;
     const { groups, targets } = this.plan;
     // The log also shows an activation that was over between two polls.
@@ -32,7 +31,7 @@ export class MoveProgress implements WatchedMove {
     );
     const hasArrived = (group: string): boolean => arrivals.some((it) => it.group === group);
     const isThere = (group: string): boolean =>
-      targets.includes(activeOf(state.group(group)) ?? '');
+      targets.includes(activeNodeOf(this.#node, group) ?? '');
     this.target = arrivals.findLast((it) => it.group === groups[0])?.node ?? this.target;
     this.hasMoved ||= groups.every(hasArrived);
     if (!this.hasMoved) return clock.nowMs() < this.#dueAtMs ? 'pending' : 'over';

@@ -4,6 +4,8 @@ interface DirectionCounts {
   forwarded: number;
   acked: number;
   closed: number;
+  /** Forwarded packets near the usual MTU. */
+  large?: number;
   /** The outgoing interface; empty until a packet has left. */
   exit: string;
 }

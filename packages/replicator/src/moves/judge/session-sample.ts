@@ -47,12 +47,17 @@ export interface SampleDependencies {
 
 /** Of sessions, and of services. */
 const sampleMax = 1_024;
-const perPathMax = 32;
+const perGroupMax = 32;
 /** A scan or a flood leaves more requests without an answer. */
 const answeredShareMin = 0.8;
-const discardPort = 9;
+const protocolNames: Readonly<Record<number, string>> = {
+  [Protocol.tcp]: 'TCP',
+  [Protocol.udp]: 'UDP',
+  [Protocol.icmp]: 'ICMP',
+  [Protocol.icmpv6]: 'ICMP',
+};
 
-/** Between each two interfaces: the busiest open sessions, and the services that get the most new connections. */
+/** From each group: the busiest open sessions, and the services that get the most new connections. */
 export async function chooseSample(
   counts: Counts,
   { scan, moves, isReplicated }: SampleDependencies,
@@ -62,7 +67,7 @@ export async function chooseSample(
   const wanted = new Map([...counts.services].filter(([, it]) => isAnswered(it)));
   const ports = new Set([...wanted.keys()].map((it) => Number(it.split(' ')[1])));
   const visitSession = (entry: IdentifiedEntry, counted: SessionCounts): void => {
-    const session = sampledOf(entry, counted);
+    const session = sampledOf(entry, counted, kindOf(entry, counted));
     // One exchange, as of DNS, is no sign that another will follow.
     const isLive = session.isTcp
       ? session.packets > 0 && isEstablishedTcp(entry)
@@ -76,7 +81,7 @@ export async function chooseSample(
     const counted = wanted.get(serviceKey(service));
     if (counted === undefined || !moves(entry)) return;
     wanted.delete(serviceKey(service));
-    services.push({ ...sampledOf(entry, counted), isService: true, service });
+    services.push({ ...sampledOf(entry, counted, 'new connections'), isService: true, service });
   };
   if (counts.sessions.size + wanted.size > 0) {
     await scan((entry) => {
@@ -86,7 +91,7 @@ export async function chooseSample(
         visitService(entry);
     });
   }
-  return { sessions: fromEachPath([...sessions.values()]), services: fromEachPath(services) };
+  return { sessions: fromEachGroup([...sessions.values()]), services: fromEachGroup(services) };
 }
 
 /** @returns this kernel's entry for each key; null if it lacks the session */
@@ -110,14 +115,22 @@ function isAnswered([requests, answers]: SessionCounts): boolean {
   return hasOpened && answers.forwarded >= answeredShareMin * requests.arrived;
 }
 
-function sampledOf(entry: FlowFields, [original, reply]: SessionCounts): Sampled {
+function kindOf({ protocol }: FlowFields, counts: SessionCounts): string {
+  const name = protocolNames[protocol] ?? `protocol ${protocol}`;
+  return `${name} sessions${counts.some(({ large }) => large) ? ' with large packets' : ''}`;
+}
+
+function sampledOf(entry: FlowFields, [original, reply]: SessionCounts, kind: string): Sampled {
+  const family = entry.family === AF_INET ? 'ipv4' : 'ipv6';
   const isTcp = entry.protocol === Protocol.tcp;
   const endpointOf = (address: Uint8Array, ports: number): Endpoint => ({
     address: formatAddress(entry.family, address),
-    port: isTcp ? ports >>> 16 : discardPort,
+    port: ports >>> 16,
   });
   return {
-    family: entry.family === AF_INET ? 'ipv4' : 'ipv6',
+    family,
+    group: [family, reply.exit, original.exit, kind].join(' '),
+    kind,
     interfaces: [reply.exit, original.exit],
     hosts: [
       endpointOf(entry.originalSource, entry.originalL4),
@@ -134,18 +147,28 @@ function copyOf(entry: IdentifiedEntry): SessionEntry {
   return { id: entry.id, flow };
 }
 
-/** Each path gets its busiest one before any gets a second. */
-function fromEachPath<Item extends Sampled>(all: readonly Item[]): Item[] {
-  const sessions = all.toSorted((a, b) => b.packets - a.packets);
-  const ranks = Array.from({ length: perPathMax }, (): Item[] => []);
+/** Each group gets one session before any gets a second, and within a group each pair of hosts does. The busiest come first. */
+function fromEachGroup<Item extends Sampled>(all: readonly Item[]): Item[] {
+  const busiestFirst = all.toSorted((a, b) => b.packets - a.packets);
+  const hostsOf = ({ group, hosts }: Item): string =>
+    `${group} ${hosts[0].address} ${hosts[1].address}`;
+  const byHosts = inRanks(busiestFirst, hostsOf).flat();
+  const ranks = inRanks(byHosts, ({ group }) => group);
+  return ranks.slice(0, perGroupMax).flat().slice(0, sampleMax);
+}
+
+/** The first item of each key, then the second of each, and so on. */
+function inRanks<Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[][] {
+  const ranks: Item[][] = [];
   const taken = new Map<string, number>();
-  for (const session of sessions) {
-    const path = [session.family, ...session.interfaces].join(' ');
-    const rank = taken.get(path) ?? 0;
-    taken.set(path, rank + 1);
-    ranks[rank]?.push(session);
+  for (const item of items) {
+    const key = keyOf(item);
+    const rank = taken.get(key) ?? 0;
+    taken.set(key, rank + 1);
+    ranks[rank] ??= [];
+    ranks[rank].push(item);
   }
-  return ranks.flat().slice(0, sampleMax);
+  return ranks;
 }
 
 function keyOf(entry: FlowFields): string {

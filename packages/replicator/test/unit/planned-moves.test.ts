@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { CommandKind } from '../../src/cluster/log/command.ts';
-import { MoveBlockers } from '../../src/moves/move-blockers.ts';
-import { beginMove } from '../../src/moves/supervisor/supervisor-topic.ts';
+import { MoveBlockers } from '../../src/moves/runner/move-blockers.ts';
+import { announceMove } from '../../src/moves/runner/topics.ts';
 import { Admin } from '../../src/operator/admin.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 
@@ -12,15 +12,23 @@ const difference = {
 };
 
 /** fw1 is active. VRRP follows each handover, and a drain. The origin's judge gives that result. */
-async function guarded({ problems = [], result = 'passed', mustReturn = result === 'failed' }) {
+async function guarded({ problems = [], result = 'passed', isUnclear = false }) {
   const cluster = await new FakeCluster(['fw1', 'fw2', 'fw3']).start();
   cluster.node('fw1').setVrrp('MASTER');
   await cluster.clock.advance(1_000);
   const [blockers, admins, actions, masters] = [{}, {}, [], []];
   const traffic = { result, message: 'Sessions stalled.', interfaces: [] };
-  const follow = async (state) => {
-    while (state() === 'pending') await new Promise((it) => cluster.clock.setTimer(50, it));
-    return mustReturn;
+  const watch = async ({ tries }, progress) => {
+    const nextTry = isUnclear && tries === 1 ? { suspects: [], cleared: [] } : undefined;
+    const hasStopped = result === 'failed' || nextTry !== undefined;
+    const blame = result === 'failed' ? 'most' : 'none';
+    const conclusion = () => ({ target: progress.target, traffic, blame, hasStopped, nextTry });
+    return {
+      untilMoved: async () => {},
+      judge: async () => ({ stops: hasStopped ? 'all' : 'nothing', conclusion: conclusion() }),
+      afterReturn: async () => conclusion(),
+      close: async () => {},
+    };
   };
   for (const { id, replicator } of cluster.nodes) {
     blockers[id] = new MoveBlockers(cluster.clock);
@@ -31,7 +39,7 @@ async function guarded({ problems = [], result = 'passed', mustReturn = result =
       contactOf: () => null,
       moveBlockers: blockers[id],
       comparison: { problems, compareNow: async () => undefined, hasCompared: () => true },
-      watchTraffic: async () => ({ follow, conclude: async () => traffic, close: async () => {} }),
+      judge: { watch },
     });
   }
   const makeMaster = (id) => {
@@ -60,11 +68,18 @@ async function guarded({ problems = [], result = 'passed', mustReturn = result =
   };
   /** fw2 outranks fw1, and VRRP gives it the VIPs 3 s after fw1 has begun to watch. */
   const beginFailback = async () => {
-    const plan = { id: 'failback', kind: 'failback', groups: ['default'], targets: ['fw2'] };
-    await cluster.node('fw1').replicator.parts.calls.ask('fw1', beginMove, plan);
+    cluster.node('fw2').replicator.parts.calls.serve(announceMove, () => true);
+    const move = {
+      id: 'failback',
+      kind: 'failback',
+      groups: ['default'],
+      origin: 'fw1',
+      target: 'fw2',
+    };
+    void admins.fw1.moves.runner.run(move);
     cluster.clock.setTimer(3_000, () => makeMaster('fw2'));
   };
-  return { cluster, blockers, actions, masters, run, beginFailback };
+  return { cluster, admins, blockers, actions, masters, run, beginFailback };
 }
 
 describe('a planned move', () => {
@@ -74,6 +89,46 @@ describe('a planned move', () => {
     expect(masters).toEqual([]);
     expect(await run(({ fw3 }) => fw3.transfer('fw2', null, true))).toBeNull();
     expect(masters).toEqual(['fw2']);
+  });
+
+  it('M8: is refused if NAT over a multipath route would break sessions', async () => {
+    const { run } = await guarded({
+      problems: [{ code: 'multipath-nat', message: 'Other hashes.' }],
+    });
+    expect(await run(({ fw1 }) => fw1.transfer('fw2'))).toMatch(/Other hashes.*--force/);
+  });
+
+  it('of a member that is removed is checked like a drain', async () => {
+    const { run, masters } = await guarded({ problems: [{ ...difference, sides: [['fw1']] }] });
+    const removal = { kind: 'remove', id: 'fw1' };
+    expect(await run(({ fw3 }) => fw3.changeMembers(removal))).toMatch(/drain --force` on fw1/);
+    expect(masters).toEqual([]);
+  });
+
+  it('M7: at a stop leaves the traffic where it is, if all others are worse', async () => {
+    const { run, cluster, actions } = await guarded({
+      problems: [{ ...difference, sides: [['fw1']] }],
+    });
+    const { trackFile } = cluster.node('fw1');
+    expect(await run(({ fw1 }) => fw1.moves.stop())).toBeNull();
+    expect(cluster.node('fw1').trackFile).toBe(trackFile);
+    expect(cluster.node('fw2').state.group('default')).toMatchObject({
+      node: 'fw1',
+      released: false,
+    });
+    expect(actions).toMatchObject([{ kind: 'stop-keeps', reason: difference.message }]);
+  });
+
+  it('M3: waits while the rules of its target are being changed', async () => {
+    const { run, masters, admins, cluster } = await guarded({});
+    const release = await admins.fw2.moves.holdForRules('rules');
+    let mastersBefore: string[];
+    cluster.clock.setTimer(5_000, () => {
+      mastersBefore = [...masters];
+      release();
+    });
+    expect(await run(({ fw1 }) => fw1.transfer('fw2'))).toBeNull();
+    expect([mastersBefore, masters]).toEqual([[], ['fw2']]);
   });
 
   it('drains to the standby that has the same rules', async () => {
@@ -94,11 +149,14 @@ describe('a planned move', () => {
     ['a transfer that a third member has asked for', ({ fw3 }) => fw3.transfer('fw2')],
     ['a drain', ({ fw1 }) => fw1.drain()],
   ])('is undone if the traffic fails after %s', async (_, command) => {
-    const { run, masters, blockers, actions, cluster } = await guarded({ result: 'failed' });
+    const { run, masters, blockers, actions, cluster, admins } = await guarded({
+      result: 'failed',
+    });
     expect(await run(command)).toMatch(/has returned to fw1.*Sessions stalled/);
     expect(masters).toEqual(['fw2', 'fw1']);
     expect(cluster.node('fw1').replicator.parts.departure.isDrained).toBe(false);
-    expect(blockers.fw2.failure).toBe('Sessions stalled.');
+    expect(blockers.fw2.bar).toEqual({ message: 'Sessions stalled.', blame: 'most' });
+    expect(admins.fw3.status().lastMove).toMatchObject({ result: 'failed', target: 'fw2' });
     expect(actions).toMatchObject([{ node: 'fw1', target: 'fw2', isUndone: true }]);
   });
 
@@ -145,8 +203,8 @@ describe('a planned move', () => {
     expect(masters).toEqual(['fw2', 'fw1', 'fw2', 'fw1']);
   });
 
-  it('is made again if the stopped sessions do not resume on the origin either', async () => {
-    const { run, masters, blockers } = await guarded({ result: 'untested', mustReturn: true });
+  it('is made again if the first try may have been chance', async () => {
+    const { run, masters, blockers } = await guarded({ isUnclear: true });
     expect(await run(({ fw1 }) => fw1.transfer('fw2'))).toBeNull();
     expect(masters).toEqual(['fw2', 'fw1', 'fw2']);
     expect(blockers.fw2.failure).toBeNull();
@@ -162,11 +220,25 @@ it('a change of the rules ends a failure, but only once in ten minutes', () => {
     return blockers.failure;
   };
   blockers.noteChange();
-  blockers.noteFailure('first');
-  expect(failureAt(3_600_000)).toBe('first');
+  blockers.noteFailure({ message: 'first', blame: 'most' });
+  expect(failureAt(1_600_000)).toBe('first');
   blockers.noteChange();
-  expect(failureAt(3_601_000)).toBeNull();
-  blockers.noteFailure('second');
+  expect(failureAt(1_601_000)).toBeNull();
+  blockers.noteFailure({ message: 'second', blame: 'most' });
   blockers.noteChange();
-  expect([4_200_000, 4_202_000].map(failureAt)).toEqual(['second', null]);
+  expect([2_200_000, 2_202_000].map(failureAt)).toEqual(['second', null]);
+});
+
+it('a bar ends by itself after an hour, and each further one in a row lasts twice as long', () => {
+  const clock = { hours: 0, nowMs: () => clock.hours * 3_600_000 };
+  const blockers = new MoveBlockers(clock);
+  const hoursOfBar = () => {
+    const start = clock.hours;
+    blockers.noteFailure({ message: 'stalled', blame: 'some' });
+    for (; blockers.bar !== null; blockers.check()) clock.hours += 0.5;
+    return clock.hours - start;
+  };
+  expect([hoursOfBar(), hoursOfBar(), hoursOfBar()]).toEqual([1, 2, 4]);
+  blockers.noteSuccess();
+  expect(hoursOfBar()).toBe(1);
 });

@@ -27,7 +27,7 @@ export function serviceKey({ address, port }: Endpoint): string {
 
 /** Counts the packets of some sessions and services in this kernel. Each method rejects if the rules do not load. */
 export interface SessionCounter {
-  /** Counts some sessions of each interface, and the services that answer. */
+  /** Counts some sessions of each interface, protocol and size of packet, and the services that answer. */
   sample(): Promise<void>;
   /** Counts these instead. */
   watch(ids: readonly number[], services: readonly Endpoint[]): Promise<void>;
@@ -49,6 +49,6 @@ export interface CountingKernel {
   newCounter(): Promise<SessionCounter>;
   /** The caller stops it. */
   newLookup(): EntryLookup;
-  /** Whether the host accepts or refuses a TCP connection from this firewall. It never rejects. */
-  isAlive(host: Endpoint): Promise<boolean>;
+  /** Repeats the gratuitous ARP and the neighbor advertisements for the VIPs that this firewall has. It never throws. */
+  announce(): void;
 }

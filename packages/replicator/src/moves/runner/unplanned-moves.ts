@@ -1,11 +1,10 @@
 import { listText } from '../../base/wording.ts';
 import { activeOf } from '../../cluster/role/state.ts';
 import type { DrillTraffic } from '../../views/admin-port.ts';
-import type { MoveBlockers } from '../move-blockers.ts';
+import { sparseMs } from '../judge/session-watch.ts';
 import type { MovedGroup, MovingNode } from '../moving-node.ts';
-import { sparseMs } from './judgement.ts';
+import type { Bar, MoveBlockers } from './move-blockers.ts';
 import { pendingMs } from './move-progress.ts';
-import { expectMove } from './supervisor-topic.ts';
 
 type Result = Pick<DrillTraffic, 'result' | 'message'>;
 type GroupPaths = NonNullable<MovedGroup['pathChecks']>;
@@ -14,7 +13,7 @@ interface Arrival {
   readonly origin: string;
   readonly atMs: number;
   /** That of an earlier move, which this one may disprove. */
-  readonly failure: string | null;
+  readonly bar: Bar | null;
 }
 
 /**
@@ -23,22 +22,24 @@ interface Arrival {
  */
 export class UnplannedMoves {
   readonly #node: MovingNode;
-  readonly #blockers: MoveBlockers | undefined;
+  readonly #blockers: MoveBlockers;
   /** By traffic group: until when a move is one that its origin judges. */
   readonly #expected = new Map<string, number>();
   readonly #arrivals = new Map<string, Arrival>();
   /** By traffic group: the active node, as of the last check at which this firewall was a standby. */
   readonly #origins = new Map<string, string>();
 
-  constructor(node: MovingNode, blockers: MoveBlockers | undefined) {
+  constructor(node: MovingNode, blockers: MoveBlockers) {
     this.#blockers = blockers;
     this.#node = node;
-    node.parts.calls.serve(expectMove, ({ groups, isExpected }) => {
-      const untilMs = isExpected ? node.dependencies.clock.nowMs() + pendingMs : 0;
-      for (const { name } of node.options.groups)
-        if (groups.includes(name)) this.#expected.set(name, untilMs);
-      return true;
-    });
+  }
+
+  /** Whether the next arrival of these traffic groups is a move that its origin judges. */
+  expect(groups: readonly string[], isExpected: boolean): void {
+    const { options, dependencies } = this.#node;
+    const untilMs = isExpected ? dependencies.clock.nowMs() + pendingMs : 0;
+    for (const { name } of options.groups)
+      if (groups.includes(name)) this.#expected.set(name, untilMs);
   }
 
   /** Call it regularly. */
@@ -60,8 +61,7 @@ export class UnplannedMoves {
     if (origin === undefined || !activity.mastering || !hasTakenOver) return;
     const atMs = dependencies.clock.nowMs();
     const isExpected = atMs < (this.#expected.get(name) ?? 0);
-    if (!isExpected)
-      this.#arrivals.set(name, { origin, atMs, failure: this.#blockers?.failure ?? null });
+    if (!isExpected) this.#arrivals.set(name, { origin, atMs, bar: this.#blockers.bar });
     this.#origins.delete(name);
     this.#expected.delete(name);
   }
@@ -82,8 +82,8 @@ export class UnplannedMoves {
     const result: Result = failure
       ? { result: 'failed', message: `${failure.message}.` }
       : resultOf(answered, silent);
-    if (result.result === 'passed' && this.#blockers?.failure === arrival.failure)
-      this.#blockers.clearFailure();
+    if (result.result === 'passed' && this.#blockers.bar === arrival.bar)
+      this.#blockers.noteSuccess();
     events.noteAction({
       kind: 'move',
       atMs: Date.now(),
