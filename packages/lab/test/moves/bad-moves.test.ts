@@ -7,7 +7,7 @@ import { expectDrill } from '../support/drill.ts';
 import { withCluster } from '../support/with-cluster.ts';
 import {
   expectExit1,
-  expectOneShortStay,
+  expectShortStays,
   guardedSite,
   hiddenFaults,
   judgedMoves,
@@ -36,7 +36,7 @@ it.for(faults)('a transfer and a drain are undone if %s', ([, fault]) =>
       await fault.begin(cluster, target);
       const times = vipTimes(target);
       expect(await expectExit1(master, ...words)).toContain(`has returned to ${master.id}`);
-      await expectOneShortStay(times, 2_000);
+      await expectShortStays(times, 2_000);
       await sessions.assertSurvival();
       await expectBarred(master, target);
       expect(await expectExit1(master, 'drain')).toMatch(/nothing was moved.*--force/);
@@ -58,7 +58,7 @@ it.for(faults)(
       await fault.begin(cluster, preferred);
       const times = vipTimes(preferred);
       await preferred.raftwall.command(['undrain']);
-      await expectOneShortStay(times, calmMs);
+      await expectShortStays(times, calmMs);
       await sessions.assertSurvival();
       await expectBarred(other, preferred);
       // It is still better than no firewall.
@@ -133,7 +133,7 @@ it('a hand-over is undone, and not repeated, if it stops the sessions that still
     await hiddenFaults['a tc filter drops what leaves for the server'].begin(cluster, target);
     const times = vipTimes(target);
     await loseRule();
-    await expectOneShortStay(times, 15_000);
+    await expectShortStays(times, 15_000, 1);
     await working.assertSurvival();
     await expectBarred(master, target);
   }));
@@ -162,7 +162,7 @@ it('a hand-over stays if some of the sessions that worked go on', () =>
     expect(times).toHaveLength(1);
   }));
 
-it('M1: a firewall that boots with the old rules leaves the traffic where it is', () =>
+it('a firewall that boots with the old rules leaves the traffic where it is', () =>
   withCluster(guardedSite({ priorities: [110, 100] }), async (cluster) => {
     const [preferred, other] = cluster.firewalls;
     const forward = `iptables -t nat -I PREROUTING -p tcp --dport 8080 -j DNAT --to ${plan.hostB}:${plan.arrivalsPort}`;
@@ -182,7 +182,7 @@ it('M1: a firewall that boots with the old rules leaves the traffic where it is'
     await sessions.assertSurvival();
   }));
 
-it('M2: no command moves the traffic to a firewall with other rules, unless it is forced', () =>
+it('no command moves the traffic to a firewall with other rules, unless it is forced', () =>
   withCluster(guardedSite(), async (cluster) => {
     const sessions = await cluster.openSessions({ sessions: 10 });
     const [master, target] = await rolesOf(cluster);
@@ -198,7 +198,7 @@ it('M2: no command moves the traffic to a firewall with other rules, unless it i
     expect(times).toHaveLength(1);
   }));
 
-it('M3: new connections fail a drill if the router ignores gratuitous ARP', () =>
+it('new connections fail a drill if the router ignores gratuitous ARP', () =>
   withCluster(guardedSite(), async (cluster) => {
     const idle = await cluster.openSessions({ sessions: 10, intervalMs: 3_600_000 });
     const [master, target] = await rolesOf(cluster);

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { it } from 'vitest';
-import { expectNoReturn, timeout } from './healthy-moves.ts';
+import { expectGoodMoves, timeout } from './healthy-moves.ts';
 
 async function fillCores({ hosts }, sessions) {
   const loop = [`${timeout / 1_000}`, 'sh', '-c', 'while :; do :; done'];
@@ -10,5 +10,5 @@ async function fillCores({ hosts }, sessions) {
 }
 
 it('no move is undone while all cores are full', { timeout }, () =>
-  expectNoReturn({ begin: fillCores }),
+  expectGoodMoves({ begin: fillCores }),
 );

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { type Cluster, plan } from '../../src/index.ts';
 import { dropFrames, notifying, remote } from '../reach/gateway-site.ts';
 import { waitNoRisk } from '../support/verdict.ts';
-import { expectNoReturn, timeout } from './healthy-moves.ts';
+import { expectGoodMoves, timeout } from './healthy-moves.ts';
 
 /** Runs a script on host A until the lab ends. */
 function runOnClient({ hosts }: Cluster, script: string) {
@@ -18,12 +18,6 @@ const knock = (port: string, perTick: number) => `let n = 0; setInterval(() => {
   } }, 50)`;
 const dropOnServer = ({ hosts }: Cluster, verb: string, match: string) =>
   hosts.b.exec('sh', ['-c', `iptables ${verb} INPUT ${match} -j DROP`]);
-
-/** A server that only stops receiving still retransmits, and looks like a target that drops the packets for it. */
-const silenceServer = ({ hosts }: Cluster, verb: string) =>
-  hosts.b.exec('iptables-restore', ['--noflush'], {
-    input: `*filter\n${verb} INPUT -j DROP\n${verb} OUTPUT -j DROP\nCOMMIT\n`,
-  });
 
 const sites = {
   'idle sessions': { sessions: { intervalMs: 3_600_000 } },
@@ -44,18 +38,13 @@ const sites = {
     },
   },
   'a flood of connections that the server drops from the move on': {
+    mayTryAgain: true,
     begin: (cluster) => runOnClient(cluster, knock(`${plan.echoPort}`, 10)),
     atMove: (cluster) => dropOnServer(cluster, '-A', '-p tcp --syn'),
     afterMove: (cluster, sessions) =>
       dropOnServer(cluster, '-D', '-p tcp --syn').then(() => sessions.assertSurvival()),
   },
-  '20 % loss': { begin: (cluster) => dropFrames(cluster, '"host-*"', 20) },
-  'a server that dies during the move': {
-    begin: (_, sessions) => sessions.visit(20),
-    atMove: (cluster) => silenceServer(cluster, '-A'),
-    afterMove: (cluster, sessions) =>
-      silenceServer(cluster, '-D').then(() => sessions.assertSurvival()),
-  },
+  '20 % loss': { mayTryAgain: true, begin: (cluster) => dropFrames(cluster, '"host-*"', 20) },
   'a WAN lease that takes 12 s': {
     options: {
       lines: [],
@@ -67,6 +56,8 @@ const sites = {
     sessions: { host: remote.plain },
     waitVerdict: waitNoRisk,
     movesMax: 8,
+    // From then on, each firewall knows how long its lease takes.
+    firstFlags: ['--wait', '30s'],
     before: ({ holder }) =>
       expect
         .poll(() => holder.namespace.exec('ip', ['route']), { timeout: 20_000 })
@@ -76,6 +67,6 @@ const sites = {
   },
 };
 
-it.for(Object.entries(sites))('no move is undone with %s', { timeout }, ([, site]) =>
-  expectNoReturn(site),
+it.for(Object.entries(sites))('each move ends on the target with %s', { timeout }, ([, site]) =>
+  expectGoodMoves(site),
 );

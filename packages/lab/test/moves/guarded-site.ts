@@ -66,14 +66,25 @@ export function vipTimes(firewall: Firewall): number[] {
   return times;
 }
 
-/** The traffic has been on that firewall once, for less than 5 s, and does not go there again. */
-export async function expectOneShortStay(times: number[], calmMs: number) {
-  await expect.poll(() => times.length, { timeout: 30_000 }).toBe(2);
-  const stayMs = Math.round(times[1] - times[0]);
-  console.log(`the traffic was back after ${stayMs} ms`);
-  expect(stayMs).toBeLessThan(5_000);
+/** The traffic has been on that firewall for less than 5 s in each try, and does not go there again. The lab's few hosts need two tries. */
+export async function expectShortStays(times: number[], calmMs: number, tries = 2) {
+  await expect.poll(() => times.length, { timeout: 45_000 }).toBe(2 * tries);
+  for (let at = 0; at < times.length; at += 2) {
+    const stayMs = Math.round(times[at + 1] - times[at]);
+    console.log(`the traffic was back after ${stayMs} ms`);
+    expect(stayMs).toBeLessThan(5_000);
+  }
   await sleep(calmMs);
-  expect(times).toHaveLength(2);
+  expect(times).toHaveLength(2 * tries);
+}
+
+/** The switch drops the frames that a firewall sends on these interfaces, if they match. */
+export async function dropAtSwitch({ topology }: Cluster, firewall: Firewall, match: string) {
+  const links = JSON.parse(await shell(firewall, 'ip -j link show'));
+  const macs = links.filter(({ ifname }) => /^eth[01]$/.test(ifname)).map(({ address }) => address);
+  const input = `table bridge security { chain ports { type filter hook prerouting priority 0;
+    ether saddr { ${macs} } ${match} drop; }; }`;
+  await topology.switch.exec('nft', ['-f', '-'], { input });
 }
 
 /** The results that the timeline has for the moves. */

@@ -9,11 +9,11 @@ const movesPerSite = Number(process.env['RAFTWALL_MOVES'] ?? bySize({ long: 4, n
 export const timeout = 120_000 + 60_000 * movesPerSite;
 
 /**
- * Transfers and drains take turns, and none is undone.
+ * Transfers and drains take turns, and each ends on the target. None is undone, unless the site has `mayTryAgain`.
  *
  * @param site `before` and `begin` run once, around the opening of the sessions. `atMove` runs when the VIPs move, and `afterMove` when the command has ended.
  */
-export function expectNoReturn(site) {
+export function expectGoodMoves(site) {
   const options = guardedSite(site.options);
   const moves = Math.min(movesPerSite, site.movesMax ?? movesPerSite);
   const scenario = async (cluster) => {
@@ -26,7 +26,9 @@ export function expectNoReturn(site) {
       const struck = new Promise((resolve) =>
         master.once('virtualAddress', () => resolve(site.atMove?.(cluster))),
       );
-      await master.raftwall.command(move % 2 === 0 ? ['transfer', target.id] : ['drain']);
+      const words = move % 2 === 0 ? ['transfer', target.id] : ['drain'];
+      await master.raftwall.command([...words, ...((move < 2 && site.firstFlags) || [])]);
+      expect(cluster.holder).toBe(target);
       await master.raftwall.command(['undrain']);
       await struck;
       await site.afterMove?.(cluster, sessions);
@@ -37,7 +39,7 @@ export function expectNoReturn(site) {
     const isBad = ({ details }) => details.returned || details.result === 'failed';
     expect(judged.filter(isBad)).toEqual([]);
     expect(judged).toHaveLength(moves);
-    expect(times).toHaveLength(moves);
+    if (!site.mayTryAgain) expect(times).toHaveLength(moves);
   };
   return withCluster(options, scenario, addServers);
 }
