@@ -46,6 +46,8 @@ type Firewall = 'origin' | 'target';
 export interface SessionWatchOptions {
   readonly scene: Scene;
   readonly findings: Findings;
+  /** There will be no second try, so sessions that stop and resume count against the target at once. */
+  readonly isOnlyTry?: boolean;
   /** The operator's `--wait`. */
   readonly waitMs?: number | undefined;
   /** How long VRRP needs to move the VIPs. */
@@ -129,7 +131,9 @@ export class SessionWatch implements TrafficWatch {
   async afterReturn(hasReturned: boolean): Promise<Conclusion> {
     const stay = this.#stay;
     if (stay === null || !hasReturned) return this.#result!.conclusion;
-    const { scene, findings } = this.#options;
+    const { scene, isOnlyTry } = this.#options;
+    const allSuspect = { suspects: stay.stops.map(({ group }) => group), cleared: [] };
+    const findings = isOnlyTry ? allSuspect : this.#options.findings;
     const returnRound = this.#round + 1;
     // TCP doubles its wait with each retransmission, and the origin's own lease or routes may have to come back.
     const endRound = returnRound + roundsOf(2 * this.#stayMs + 1_000);

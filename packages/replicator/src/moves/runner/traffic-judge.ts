@@ -165,6 +165,7 @@ export class TrafficJudge {
       {
         scene,
         findings: move.findings,
+        isOnlyTry: move.request.kind === 'hand-over',
         waitMs: move.request.waitMs,
         takeoverMs: takeoverAdverts * advertMs,
       },
