@@ -2,7 +2,7 @@ import { DRILL_TABLE } from '@raftwall/netlink/constants';
 import { block, forAny, type IpFamily } from '../steering/nft-text.ts';
 
 /**
- * The sets with counters, by conntrack id. Each direction has its own, because nft before 1.0.3 cannot join an id with another field.
+ * The sets with counters, by conntrack id. Each direction has its own, because nft 1.0.2 cannot join an id with another field.
  * - `arrived`: packets before routing and the operator's filter.
  * - `forwarded`: packets after both.
  * - `acked`: different TCP acknowledgement numbers in those. A retransmission has no new one.
